@@ -12,6 +12,8 @@ use anyhow::{Context, Result, ensure};
 use kvraft::{Clerk, ClerkError};
 use serde_json::json;
 
+use crate::private_files;
+
 const LINE_PREFIX: &str = r#"{"process":"#;
 
 #[derive(Clone, Copy)]
@@ -27,12 +29,7 @@ impl History {
     pub(crate) fn open(path: Option<&Path>) -> Result<Self> {
         let Some(path) = path else { return Ok(Self(None)) };
         let shown = path.display();
-        let file = File::options()
-            .read(true)
-            .append(true)
-            .create(true)
-            .open(path)
-            .with_context(|| format!("cannot write {shown}"))?;
+        let file = private_files::open(path).with_context(|| format!("cannot write {shown}"))?;
 
         // Check how the file starts, to avoid appending to an unrelated file.
         let mut first = Vec::new();

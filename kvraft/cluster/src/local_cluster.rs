@@ -21,7 +21,7 @@ use crate::client::{Client, Options};
 use crate::discovery::{self, PORT, PORTS, Survey};
 use crate::identity_file::StoredIdentity;
 use crate::tuning_flags::Tuning;
-use crate::{complain, removal_detection, say, shell, shutdown};
+use crate::{complain, private_files, removal_detection, say, shell, shutdown};
 
 const POLL: Duration = Duration::from_millis(30);
 /// How long a server gets to shut down before it is killed.
@@ -124,13 +124,13 @@ impl Up {
                  another --port",
                 plan.port
             );
-            create_private_folder(&self.dir)?;
+            private_files::create_folder(&self.dir)?;
             ensure!(
                 fs::read_dir(&self.dir)?.next().is_none(),
                 "the folder contains unrelated files; choose a new folder with --dir"
             );
             let text = serde_json::to_vec(&plan)?;
-            open_private_file(&path)?.write_all(&text).inspect_err(|_| _ = fs::remove_file(&path))?;
+            private_files::open(&path)?.write_all(&text).inspect_err(|_| _ = fs::remove_file(&path))?;
         }
 
         // Lock the plan to keep other `up` processes out, then check that it matches the flags.
@@ -219,7 +219,7 @@ impl LocalCluster {
         } else {
             (format!("--join={}", address(port)), [self.addresses(), vec![address(port)]].concat())
         };
-        let log = open_private_file(&self.path(id, "log"))?;
+        let log = private_files::open(&self.path(id, "log"))?;
         let mut serve = Command::new(std::env::current_exe()?);
         serve.args([
             "serve",
@@ -375,21 +375,4 @@ impl Drop for Server {
         drop(self.process.as_mut().map(|process| process.stdin.take()));
         self.wait_for_exit();
     }
-}
-
-/// Creates a folder that only its owner can open, and any missing parent folders.
-fn create_private_folder(folder: &Path) -> std::io::Result<()> {
-    folder.parent().map_or(Ok(()), fs::create_dir_all)?;
-    let mut builder = fs::DirBuilder::new();
-    #[cfg(unix)]
-    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-    builder.recursive(true).create(folder)
-}
-
-/// Opens a file for appending. If the file is new, only its owner can read it.
-fn open_private_file(path: &Path) -> std::io::Result<File> {
-    let mut options = File::options();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options.append(true).create(true).open(path)
 }

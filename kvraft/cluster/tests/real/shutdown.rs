@@ -29,12 +29,14 @@ fn up_stops_its_servers_cleanly_and_keeps_its_files_private() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
     let data = folder.path().join("data");
     let flags = ["up", PATIENT, "--servers=2", "--port", &port, "--dir", data.to_str().unwrap()];
+    let history = folder.path().join("history");
+    let flags = [&flags[..], &["--history", history.to_str().unwrap()]].concat();
     has(&run(&flags, "stop S0\nstart S0\nput key value\nquit\n").unwrap(), "S0 was stopped\n");
     let log = |name: &str| std::fs::read_to_string(data.join(name)).unwrap();
     has(&log("S0.log"), "SIGTERM: shutting down");
     has(&log("S1.log"), "standard input was closed: shutting down");
     let mode = |name: &str| data.join(name).metadata().unwrap().permissions().mode() & 0o777;
-    assert_eq!(["", "up.json", "S0.log"].map(mode), [0o700, 0o600, 0o600]);
+    assert_eq!(["", "up.json", "S0.log", "../history"].map(mode), [0o700, 0o600, 0o600, 0o600]);
 }
 
 #[test]
