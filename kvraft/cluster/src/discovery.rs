@@ -181,7 +181,7 @@ impl Survey {
         );
         bail!(
             "the cluster has not formed yet: it is waiting for {}, because all initial servers must meet once. If this \
-             cluster has run before, the waiting servers have the wrong data folders; see \
+             cluster has run before, check that the servers have their original data folders; see \
              kvraft/cluster/docs/identity.md",
             absent.join(", ")
         )
