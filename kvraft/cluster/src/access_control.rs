@@ -3,8 +3,8 @@
 //! When a connection opens between two servers, they compare cluster ids, and each saves any new data folder tokens
 //! (see `cluster_id.rs`). Raft RPCs are allowed only after this handshake. A server that learns more tokens later sends
 //! them to each peer before its next RPC to that peer. As a result, a server whose data folder was wiped cannot deliver
-//! a vote or an acknowledgment to any server that knew its previous folder. A server that is still waiting
-//! for an initial server's token saves what it learns from a handshake, and then closes the connection.
+//! a vote or an acknowledgment to any server that knew its previous folder. A server that is still waiting for an initial
+//! server's token saves what it learns from a handshake, and then closes the connection.
 //!
 //! | Caller | Allowed methods |
 //! |---|---|
@@ -114,9 +114,9 @@ impl ServerGate {
     /// Checks whether this server has lost its data. That is the case if `other`, the cluster id sent by `peer`,
     /// records a different data folder for this server's id.
     ///
-    /// If so, the server is marked for exit, unless its own cluster has formed and an election has
-    /// started. If both have happened, there are two clusters. Only the operator knows which is the right
-    /// one, so the two keep running separately.
+    /// If so, the server is marked for exit, unless its own cluster has formed and an election has started. If both
+    /// have happened, there are two clusters. Only the operator knows which is the right one, so the two keep running
+    /// separately.
     pub(crate) fn hear_of(&self, peer: u32, other: &ClusterId) {
         let id = self.id;
         let own = self.stored.get().cluster();

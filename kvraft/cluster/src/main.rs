@@ -8,7 +8,8 @@
 //! | `metrics.rs`, `metrics_exporter.rs` | server metrics |
 //! | `shutdown.rs`, `removal_detection.rs` | stopping a server |
 //! | `backup.rs`, `restore.rs`, `backup_format.rs`, `offline_data_access.rs` | backups |
-//! | `cluster_id.rs`, `access_control.rs`, `client_connection.rs`, `certs.rs`, `private_files.rs` | authentication and access control |
+//! | `cluster_id.rs`, `access_control.rs`, `client_connection.rs`, `certs.rs` | authentication and access control |
+//! | `private_files.rs` | file permissions |
 //! | `discovery.rs`, `status.rs` | server discovery and status reports |
 //! | `client.rs`, `history_recorder.rs`, `load_generator.rs`, `value_argument.rs` | clients |
 //! | `membership_commands.rs`, `raft_feature_probe.rs` | membership changes, and checking that Raft supports them |

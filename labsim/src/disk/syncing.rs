@@ -44,7 +44,7 @@ pub(super) fn with_advice(error: io::Error) -> io::Error {
 /// folders reject a folder's sync with `EINVAL`, and SMB shares on macOS reject `F_FULLFSYNC` with `ENOTSUP`.
 #[cfg(unix)]
 const UNSUPPORTED: &[i32] = &[libc::EINVAL, libc::ENOTSUP, libc::EOPNOTSUPP, libc::ENOTTY, libc::ENOSYS, libc::ENOLCK];
-/// `ERROR_INVALID_FUNCTION` and `ERROR_NOT_SUPPORTED`, with which Windows rejects an operation that a file system lacks.
+/// `ERROR_INVALID_FUNCTION` and `ERROR_NOT_SUPPORTED`, which Windows returns for such an operation.
 #[cfg(not(unix))]
 const UNSUPPORTED: &[i32] = &[1, 50];
 
