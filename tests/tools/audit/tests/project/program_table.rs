@@ -23,6 +23,18 @@ fn each_program_of_the_table_is_a_binary_of_the_package_in_its_folder() {
     }
 }
 
+#[test]
+fn grade_is_not_forwarded_to_the_grader_of_another_workspace() {
+    let submission = tempfile::tempdir().unwrap();
+    for package in ["raft", "tests", Program::GRADER.folder] {
+        std::fs::create_dir_all(submission.path().join(package)).unwrap();
+        std::fs::write(submission.path().join(package).join("Cargo.toml"), "").unwrap();
+    }
+    let output = Command::new(env!("CARGO_BIN_EXE_course")).args(["grade", "."]).current_dir(&submission).output();
+    let errors = String::from_utf8(output.unwrap().stderr).unwrap();
+    assert!(errors.contains("may be a submission"), "{errors}");
+}
+
 /// The installed `lab` prints its help from `plumbing::commands::ALL`, so that table must list the real subcommands.
 #[test]
 fn the_table_of_commands_matches_the_help() {

@@ -45,9 +45,22 @@ pub(super) fn forward(root: &Path) -> Option<Result<ExitCode, String>> {
     let Some(command) = forwarded(root).find(|command| command.name == verb) else {
         return advice_for_missing(verb).filter(|_| !is_about_class).map(Err);
     };
+    // The current folder may be a submission, and building its grader would run a student's code outside the sandbox.
+    if command.program == Program::GRADER && !has_built_this_program(root) {
+        return Some(Err(format!(
+            "this `lab` was not built in {}, which may be a submission; run `cargo lab` in your own clone, or use the \
+             installed `lab`",
+            root.display()
+        )));
+    }
     // The build may take minutes, so show cargo's progress on a terminal.
     let quiet = (!std::io::stderr().is_terminal()).then_some("--quiet");
     Some(command.program.run(cargo::command().arg("run").args(quiet), root, &words).map_err(cargo::unstarted))
+}
+
+fn has_built_this_program(root: &Path) -> bool {
+    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").canonicalize();
+    own.is_ok_and(|own| root.canonicalize().is_ok_and(|root| root == own))
 }
 
 /// Returns the error for a subcommand that a student's workspace lacks, but the installed `lab` provides.
