@@ -100,7 +100,8 @@ fn is_for_workspace(words: &[OsString]) -> bool {
 }
 
 fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
-    // Inside a clone of the repository, use the clone's files instead of the embedded archive.
+    // Inside a clone of the repository, use the clone's files instead of the embedded archive. Grading never does,
+    // because a submission can look like a clone.
     let clone = workspace.filter(|folder| folder.join("raft/skeleton").is_dir());
     let carried =
         || Sources::unpack(COURSE).map_err(|error| format!("this program is corrupted ({error}); reinstall it"));
@@ -110,7 +111,7 @@ fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
         #[cfg(feature = "grader")]
         Verb::Package(package) => package.execute(&sources()?, clone).map(|()| ExitCode::SUCCESS),
         #[cfg(feature = "grader")]
-        Verb::Grade(grade) => grade.execute(&sources),
+        Verb::Grade(grade) => grade.execute(grader::Installation::Embedded(&carried)),
         #[cfg(feature = "grader")]
         Verb::Report(report) => report.execute(),
         Verb::Other(words) => start(missing_command::workspace_for(&words[0].to_string_lossy(), workspace)?, &words),

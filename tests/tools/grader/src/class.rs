@@ -94,11 +94,9 @@ impl Class<'_> {
     /// interrupted.
     fn entry(&self, submission: &Submission) -> Result<Option<Entry>, String> {
         let identity = &submission.identity;
-        // The archive libraries may panic on a malformed upload.
-        let contents = catch_unwind(AssertUnwindSafe(|| self.grader.read(submission)));
-        let unreadable =
-            || Defect::new(Status::Damaged, "The submission could not be read.".to_owned(), "Ask for a new archive.");
-        let contents = contents.unwrap_or_else(|_| Err(unreadable()));
+        let reader = self.grader.reader();
+        let contents = reader.read(submission);
+        let origin = Some(reader.origin(submission));
         let (digest, folder) = (digest(&contents), self.out.join(STUDENTS).join(&identity.key));
         let crates = self.grader.graded_crates();
         let sources =
@@ -114,7 +112,7 @@ impl Class<'_> {
             && folder.join(REPORT).exists()
         {
             let grade = Grade { submission: identity.clone(), ..earlier.grade.clone() };
-            return Ok(Some(Entry { grade, ..earlier.clone() }));
+            return Ok(Some(Entry { grade, origin, ..earlier.clone() }));
         }
         files::remove_folder(&folder)?;
         let graded = catch_unwind(AssertUnwindSafe(|| self.grade(identity, contents)));
@@ -128,15 +126,14 @@ impl Class<'_> {
         };
         fs::create_dir_all(&folder).map_err(at(&folder))?;
         starter::write_over(&returned, &folder)?;
-        Ok(Some(Entry { grade, digest, limits: self.limits, was_checked_for_denials: true }))
+        Ok(Some(Entry { grade, digest, origin, limits: self.limits, was_checked_for_denials: true }))
     }
 
     /// Returns true if a journal entry can be reused. Changed limits and undetected sandbox denials matter only if the
     /// grade is below full points.
     fn still_holds(&self, Entry { grade, limits, was_checked_for_denials, .. }: &Entry) -> bool {
-        let has_all =
-            || self.assignment.parts.iter().zip(&grade.parts).all(|(part, earned)| earned.tenths == part.of * 10);
-        !grade.needs_retry() && ((*limits == self.limits && *was_checked_for_denials) || has_all())
+        let has_same_conditions = *limits == self.limits && *was_checked_for_denials;
+        !grade.needs_retry() && (has_same_conditions || self.assignment.is_full(grade))
     }
 
     /// Returns a submission's grade and the feedback files for the student.
@@ -182,7 +179,7 @@ impl Class<'_> {
     }
 }
 
-/// Returns a digest of the submission contents that affect its grade.
+/// Returns a digest of the submission contents that affect its grade. It starts with the digest of the sources.
 fn digest(contents: &Result<Contents, Defect>) -> String {
     match contents {
         Ok(Contents { files, notes, advice, .. }) => {

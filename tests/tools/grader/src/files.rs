@@ -7,6 +7,9 @@ use std::path::Path;
 use sha2::{Digest, Sha256};
 use starter::Files;
 
+/// The length of a [`digest`].
+pub(crate) const DIGEST_DIGITS: usize = 32;
+
 /// Returns a function that formats an I/O error with `path` as a prefix.
 pub(crate) fn at(path: &Path) -> impl Fn(io::Error) -> String + Copy {
     move |error| format!("{}: {error}", path.display())
@@ -19,7 +22,7 @@ pub(crate) fn digest(files: &Files) -> String {
         hasher.update((piece.len() as u64).to_le_bytes());
         hasher.update(piece);
     }
-    hasher.finalize()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
+    hasher.finalize()[..DIGEST_DIGITS / 2].iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Creates a folder that only this user can access, and any missing parents. An existing folder is left unchanged.

@@ -120,6 +120,11 @@ impl Assignment {
         self.parts.iter().zip(&grade.parts).filter(|(part, _)| part.is_in_total).map(|(_, part)| part.tenths).sum()
     }
 
+    /// Returns true if a grade has every point of every part.
+    pub(crate) fn is_full(&self, grade: &Grade) -> bool {
+        self.parts.iter().zip(&grade.parts).all(|(part, earned)| earned.tenths == part.of * 10)
+    }
+
     /// Returns the `--seeds` value that selects the graded seeds.
     pub(crate) fn seeds(&self) -> String {
         let end = self.seed_count.map(|count| (self.first_seed + count).to_string());

@@ -1,24 +1,26 @@
 //! Implements `lab grade`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::Args;
 use course_config::{Part, Shard};
-use starter::Sources;
 
 use crate::class::Class;
-use crate::files::{self, at};
+use crate::files;
 use crate::grade::{Assignment, Grade};
 use crate::grader::{Grader, MachineOptions};
+use crate::installation::Installation;
 use crate::interrupt::{interrupted, note_signals};
 use crate::journal::{self, Header, Journal, Limits};
-use crate::kit::{self, KitOptions};
+use crate::kit::{self, KitOptions, Platform};
+use crate::regrading::{RegradeOptions, Regrading};
 use crate::results::{self, ResultOptions};
 use crate::sandbox::Sandbox;
 use crate::secret::Secret;
+use crate::separation;
 use crate::status::Status;
-use crate::submission;
+use crate::submission::{self, Submission};
 use crate::workspace::Workspace;
 
 /// The exit code for a problem with the grading machine. All `lab` commands use the same code.
@@ -37,8 +39,8 @@ pub struct GradeArguments {
     /// The parts to grade, such as 2a,2b [default: all parts in the workspace except optional and bonus parts]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
-    /// The starter that you gave to students, which defines the tests and points [default: the current workspace, or a
-    /// new starter if there is none]
+    /// The starter that you gave to students, which defines the tests and points [default: a new starter; the
+    /// installed `lab` requires this flag inside a workspace]
     #[arg(long, value_name = "DIR")]
     workspace: Option<PathBuf>,
     /// The folder to write the results to
@@ -65,26 +67,31 @@ pub struct GradeArguments {
     #[command(flatten)]
     results: ResultOptions,
     #[command(flatten)]
+    regrade: RegradeOptions,
+    #[command(flatten)]
     machine: MachineOptions,
     #[command(flatten)]
     kit: KitOptions,
 }
 
 impl GradeArguments {
-    /// Grades the submissions. `carried` returns the sources used to generate a starter if no workspace is available.
+    /// Grades the submissions.
     ///
     /// # Errors
     ///
     /// If an argument is invalid or this machine cannot grade. Problems with a submission are not errors.
-    pub fn execute(self, carried: &dyn Fn() -> Result<Sources, String>) -> Result<ExitCode, String> {
-        let workspace = Workspace::choose(self.workspace.as_deref(), &self.parts, carried)?;
+    pub fn execute(self, installation: Installation) -> Result<ExitCode, String> {
+        self.check_folders(installation)?;
+        let workspace = self.workspace(installation)?;
         let parts = workspace.select(&self.parts)?;
-        self.results.check()?;
-        self.check_folders()?;
-        if self.kit.kit.is_some() {
-            return self.kit.write(&self.kit_request(&workspace, &parts), carried).map(|()| ExitCode::SUCCESS);
+        self.results.check(&self.out)?;
+        if let Some(platform) = self.kit.kit {
+            if matches!(platform, Platform::Slurm) {
+                self.find_submissions(&workspace, &parts)?;
+            }
+            return self.kit.write(&self.kit_request(&workspace, &parts), installation).map(|()| ExitCode::SUCCESS);
         }
-        let submissions = submission::find(&self.submissions, &workspace.student_crates())?;
+        let submissions = self.find_submissions(&workspace, &parts)?;
         let (shard, sandbox) = (self.shard.unwrap_or(Shard::WHOLE), Sandbox::new()?);
         note_signals();
         files::create_private_folder(&self.out)?;
@@ -109,8 +116,8 @@ impl GradeArguments {
         let own = Vec::from_iter(
             (0..).zip(submissions).filter(|(position, _)| shard.has(*position)).map(|(_, submission)| submission),
         );
-        let (assignment, limits) =
-            (&header.assignment, Limits { time_s: self.time_limit, memory_mib: self.machine.memory });
+        let assignment = &header.assignment;
+        let limits = self.limits();
         let jobs = self.jobs.map_or_else(|| std::thread::available_parallelism().map_or(1, usize::from), usize::from);
         let class = Class { grader: &grader, assignment, limits, out: &self.out, earlier: &earlier.entries };
         let graded = class.grade_all(&own, jobs, &mut journal);
@@ -131,6 +138,31 @@ impl GradeArguments {
         Ok(exit_code(&grades))
     }
 
+    fn workspace(&self, installation: Installation) -> Result<Workspace, String> {
+        let Some(named) = &self.workspace else {
+            let here =
+                std::env::current_dir().map_err(|error| format!("cannot read the current directory: {error}"))?;
+            return installation.starter(&self.parts, &here);
+        };
+        let workspace = Workspace::read(named, &self.parts)?;
+        separation::check_not_part_of(&self.submissions, &workspace)?;
+        Ok(workspace)
+    }
+
+    /// Finds the submissions, and checks that they can be graded into the output folder.
+    fn find_submissions(&self, workspace: &Workspace, parts: &[Part]) -> Result<Vec<Submission>, String> {
+        let reader = &workspace.reader(parts);
+        let submissions = submission::find(&self.submissions, &reader.crates)?;
+        let regrading =
+            Regrading { reader, limits: self.limits(), has_secret_seeds: !self.public, options: &self.regrade };
+        regrading.check(&submissions, &self.out)?;
+        Ok(submissions)
+    }
+
+    fn limits(&self) -> Limits {
+        Limits { time_s: self.time_limit, memory_mib: self.machine.memory }
+    }
+
     fn kit_request<'a>(&'a self, workspace: &'a Workspace, parts: &'a [Part]) -> kit::Request<'a> {
         kit::Request {
             workspace,
@@ -142,6 +174,7 @@ impl GradeArguments {
             time_limit_s: self.time_limit,
             jobs: self.jobs,
             results: &self.results,
+            regrade: &self.regrade,
             machine: &self.machine,
         }
     }
@@ -150,20 +183,23 @@ impl GradeArguments {
         self.secret.clone().unwrap_or_else(|| self.out.join("secret"))
     }
 
-    /// Rejects an output folder that would be mistaken for a submission, or that contains unrelated files.
-    fn check_folders(&self) -> Result<(), String> {
-        let out = std::path::absolute(&self.out).map_err(at(&self.out))?;
-        let existing = out.ancestors().find_map(|folder| folder.canonicalize().ok()).unwrap_or_default();
-        if let Some(path) =
-            self.submissions.iter().find(|path| path.canonicalize().is_ok_and(|path| existing.starts_with(path)))
-        {
-            return Err(format!(
-                "the output folder is inside the submissions folder {}; choose a different --out",
-                path.display()
-            ));
+    /// Rejects trusted paths that a student could control, and an output folder that contains unrelated files.
+    fn check_folders(&self, installation: Installation) -> Result<(), String> {
+        let workspace = self.workspace.as_deref().or(installation.folder()).map(Path::to_owned);
+        // Cargo and rustup obey configuration files in any folder above the cache or the temporary folder.
+        let trusted = [
+            (workspace, "the workspace", "--workspace"),
+            (Some(self.out.clone()), "the output folder", "--out"),
+            (self.secret.clone(), "the secret", "--secret"),
+            (self.machine.cache().ok(), "the cache", "--cache"),
+            (Some(std::env::temp_dir()), "the temporary folder", "TMPDIR"),
+        ];
+        for (path, what, setting) in trusted {
+            path.map_or(Ok(()), |path| separation::check_outside(&self.submissions, &path, what, setting))?;
         }
-        let mut names = std::fs::read_dir(&out).into_iter().flatten().flatten().map(|entry| entry.file_name());
-        if names.any(|name| name == crate::class::STUDENTS) && journal::find(&out)?.is_empty() {
+        let out = &self.out;
+        let mut names = std::fs::read_dir(out).into_iter().flatten().flatten().map(|entry| entry.file_name());
+        if names.any(|name| name == crate::class::STUDENTS) && journal::find(out)?.is_empty() {
             return Err(format!(
                 "{} contains a `students` folder that the grader did not create; choose a different --out",
                 self.out.display()
@@ -193,8 +229,8 @@ impl GradeArguments {
         let Some(before) = earlier.header.as_ref().filter(|_| !earlier.entries.is_empty()) else { return Ok(()) };
         if let Some(difference) = difference(&before.assignment, &header.assignment) {
             return Err(format!(
-                "{} contains grades produced with {difference}; choose a different --out (to keep the same seeds, \
-                 pass the original secret with --secret)",
+                "{} contains grades produced with {difference}; choose a different --out (to regrade the same \
+                 uploads on the same seeds, pass the original secret with --secret)",
                 self.out.display()
             ));
         }

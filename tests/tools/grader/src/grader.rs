@@ -15,7 +15,7 @@ use crate::grade::{AssignedPart, Assignment, Grade, PartGrade};
 use crate::program::{CompileError, Program};
 use crate::sandbox::{Limit, Sandbox};
 use crate::status::Status;
-use crate::submission::{Contents, Defect, Identity, Submission};
+use crate::submission::{Contents, Defect, Identity, Reader};
 use crate::sweep::Sweep;
 use crate::workspace::{Workspace, is_source_of};
 use crate::{compiler_notes, denials};
@@ -143,12 +143,11 @@ impl Grader {
 
     /// Returns the student crates that the graded parts need.
     pub(crate) fn graded_crates(&self) -> BTreeSet<String> {
-        self.parts.iter().flat_map(|part| self.workspace.crates_of(part)).collect()
+        self.workspace.crates_of_all(&self.parts)
     }
 
-    pub(crate) fn read(&self, submission: &Submission) -> Result<Contents, Defect> {
-        let graded = self.graded_crates();
-        submission.read(&self.workspace.student_crates(), graded.first().filter(|_| graded.len() == 1))
+    pub(crate) fn reader(&self) -> Reader {
+        self.workspace.reader(&self.parts)
     }
 
     /// Compiles a submission. If one of its crates is missing or does not compile, the parts that do not need that

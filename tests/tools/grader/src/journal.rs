@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::files::{self, at};
 use crate::grade::{Assignment, Grade};
+use crate::submission::Origin;
 
 /// The format version. Increment it when an older program would misread a newer journal.
 const VERSION: u32 = 1;
@@ -32,6 +33,8 @@ pub(crate) struct Entry {
     pub(crate) grade: Grade,
     /// A digest of the sources, or of the error if they could not be read.
     pub(crate) digest: String,
+    /// `None` if the entry was written by a grader that did not record it.
+    pub(crate) origin: Option<Origin>,
     pub(crate) limits: Limits,
     /// False if the entry was written by a grader that did not check failed runs for sandbox denials.
     #[serde(default, rename = "is_searched_for_refusals")]
@@ -49,7 +52,7 @@ pub(crate) struct Limits {
 enum Line {
     Version(u32),
     Header(Header),
-    Entry(Entry),
+    Entry(Box<Entry>),
     /// The invocation's scratch folder. If the invocation is killed, the next one removes the folder.
     Scratch(PathBuf),
     /// The invocation has processed all of its submissions. Without this line, a grade may be for outdated sources.
@@ -60,7 +63,10 @@ enum Line {
 pub(crate) struct Contents {
     /// `None` if the grader was stopped before it started grading.
     pub(crate) header: Option<Header>,
+    /// The latest entry for each key.
     pub(crate) entries: BTreeMap<String, Entry>,
+    /// All entries, oldest first.
+    pub(crate) history: Vec<Entry>,
     pub(crate) scratch: Option<PathBuf>,
     /// True if the invocation that wrote the last header ran to completion.
     pub(crate) is_finished: bool,
@@ -70,6 +76,13 @@ pub(crate) struct Contents {
 pub(crate) struct Journal {
     path: PathBuf,
     file: File,
+}
+
+impl Entry {
+    /// Returns the part of the digest that covers the sources, but not the notes about how they were read.
+    pub(crate) fn sources_digest(&self) -> &str {
+        self.digest.get(..files::DIGEST_DIGITS).unwrap_or(&self.digest)
+    }
 }
 
 impl Header {
@@ -103,7 +116,10 @@ pub(crate) fn read(path: &Path) -> Result<Contents, String> {
             }
             Ok(Line::Header(header)) => (contents.header, contents.is_finished) = (Some(header), false),
             Ok(Line::Finished) => contents.is_finished = true,
-            Ok(Line::Entry(entry)) => _ = contents.entries.insert(entry.grade.submission.key.clone(), entry),
+            Ok(Line::Entry(entry)) => {
+                contents.entries.insert(entry.grade.submission.key.clone(), (*entry).clone());
+                contents.history.push(*entry);
+            }
             Ok(Line::Scratch(folder)) => contents.scratch = Some(folder),
         }
     }
@@ -143,7 +159,7 @@ impl Journal {
     }
 
     pub(crate) fn add(&mut self, entry: &Entry) -> Result<(), String> {
-        self.append(&Line::Entry(entry.clone()))
+        self.append(&Line::Entry(Box::new(entry.clone())))
     }
 
     pub(crate) fn finish(&mut self) -> Result<(), String> {

@@ -14,7 +14,8 @@
 //! |---|---|
 //! | `grade` | Defines the types for assignments and grades |
 //! | `submission` | Finds the submissions and reads their sources |
-//! | `workspace` | Selects the workspace that defines the tests and points |
+//! | `workspace`, `installation` | Load the workspace that defines the tests and points |
+//! | `separation`, `regrading` | Reject a command that would trust a submission, or might regrade one wrongly |
 //! | `framework` | Builds that workspace once, and records how cargo compiles the student crates |
 //! | `sandbox` | Runs a program in isolation, with resource limits |
 //! | `program` | Compiles one submission, and starts its supervisor and worker |
@@ -43,14 +44,17 @@ mod framework;
 mod grade;
 mod grade_command;
 mod grader;
+mod installation;
 mod interrupt;
 mod journal;
 mod kit;
 mod program;
+mod regrading;
 mod report_command;
 mod results;
 mod sandbox;
 mod secret;
+mod separation;
 mod status;
 mod student_report;
 mod submission;
@@ -64,6 +68,7 @@ use std::process::ExitCode;
 use workspace_features as _;
 
 pub use self::grade_command::GradeArguments;
+pub use self::installation::Installation;
 pub use self::report_command::{ReportArguments, is_class_report};
 
 /// If the grader started this process as a helper, runs the helper and returns its exit code. Any program that provides

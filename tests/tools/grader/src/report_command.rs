@@ -31,7 +31,9 @@ pub struct ReportArguments {
 
 /// Returns true if these `lab report` arguments name output folders of `lab grade`, as opposed to sweeps.
 pub fn is_class_report(words: &[OsString]) -> bool {
-    words.iter().any(|word| Path::new(word).is_dir())
+    // A mistyped folder must not make `lab` build the surrounding workspace, which may be a student's.
+    let is_class_flag = |word: &str| ["--sheet", "--column", "--due"].iter().any(|flag| word.starts_with(flag));
+    words.iter().any(|word| Path::new(word).is_dir() || word.to_str().is_some_and(is_class_flag))
 }
 
 struct ShardGrades<'a> {
@@ -49,8 +51,9 @@ impl ReportArguments {
     /// If a shard is missing or unfinished, or the shards do not belong together. Nothing is written in that case,
     /// because an instructor could import a partial class without noticing.
     pub fn execute(self) -> Result<ExitCode, String> {
-        self.results.check()?;
-        let (out, mut found) = (&self.folders[0], Vec::new());
+        let out = &self.folders[0];
+        self.results.check(out)?;
+        let mut found = Vec::new();
         for folder in &self.folders {
             let journals = journal::find(folder)?;
             if journals.is_empty() {
@@ -151,4 +154,15 @@ fn choose(found: Vec<ShardGrades>) -> Result<Vec<ShardGrades>, String> {
         "{}\nno results were written; use `lab grade --shard I/N` to start or resume a shard",
         faults.join("\n")
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mistyped_folder_with_a_sheet_is_not_taken_for_a_sweep() {
+        assert!(is_class_report(&["no-such-folder".into(), "--sheet=gradebook.csv".into()]));
+        assert!(!is_class_report(&["no-such-file".into(), "--json".into()]));
+    }
 }

@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 use course_config::{COURSE_FILE, Course, Metadata, Part, workspace_around};
 use starter::{Files, Sources, Starter};
 
+use crate::files::at;
+use crate::submission::Reader;
+
 /// The files that a workspace can use to select its Rust toolchain.
 pub(crate) const TOOLCHAIN_FILES: [&str; 2] = ["rust-toolchain.toml", "rust-toolchain"];
 
@@ -21,26 +24,16 @@ pub(crate) struct Workspace {
 }
 
 impl Workspace {
-    /// Reads the `named` workspace, or by default the one that contains the current directory. If that is a clone of
-    /// the repository, generates a starter from it. Outside any workspace, generates one from the `carried` sources. A
-    /// generated starter contains the default parts and the `graded` parts.
-    pub(crate) fn choose(
-        named: Option<&Path>,
-        graded: &[String],
-        carried: &dyn Fn() -> Result<Sources, String>,
-    ) -> Result<Self, String> {
-        let here = std::env::current_dir().map_err(|error| format!("cannot read the current directory: {error}"))?;
-        let root = match named.map(|named| (named, workspace_around(&here.join(named)))) {
-            Some((_, Some(root))) if named.is_some_and(|named| root == here.join(named)) => Some(root),
-            Some((named, _)) => {
-                return Err(format!(
-                    "{} is not a workspace; specify the starter that you gave to students",
-                    named.display()
-                ));
-            }
-            None => workspace_around(&here),
-        };
-        let Some(root) = root else { return Self::of_sources(&carried()?, graded, None) };
+    /// Reads the workspace in the folder `named`. If that is a clone of the repository, generates a starter from it,
+    /// which contains the default parts and the `graded` parts.
+    pub(crate) fn read(named: &Path, graded: &[String]) -> Result<Self, String> {
+        let root = std::path::absolute(named).map_err(at(named))?;
+        if workspace_around(&root).as_ref() != Some(&root) {
+            return Err(format!(
+                "{} is not a workspace; specify the starter that you gave to students",
+                named.display()
+            ));
+        }
         let course = Course::read(&root)?;
         if course.parts.iter().any(|part| root.join(&part.package).join("skeleton").is_dir()) {
             return Self::of_sources(&Sources::read(&root)?, graded, Some(root));
@@ -101,6 +94,17 @@ impl Workspace {
     pub(crate) fn crates_of(&self, part: &Part) -> BTreeSet<String> {
         let needed = self.written.iter().filter(|other| part.needs.contains(&other.name));
         needed.flat_map(|other| self.crates_of(other)).chain([part.package.clone()]).collect()
+    }
+
+    /// Returns the student crates that these parts need.
+    pub(crate) fn crates_of_all(&self, parts: &[Part]) -> BTreeSet<String> {
+        parts.iter().flat_map(|part| self.crates_of(part)).collect()
+    }
+
+    /// Returns a reader for submissions that are graded on these parts.
+    pub(crate) fn reader(&self, parts: &[Part]) -> Reader {
+        let graded = self.crates_of_all(parts);
+        Reader { crates: self.student_crates(), lone_crate: graded.first().filter(|_| graded.len() == 1).cloned() }
     }
 
     /// Returns the skeleton sources of these crates.

@@ -1,9 +1,10 @@
 //! The binary that `cargo lab grade` runs in a clone of the repository. The installed `lab` provides the same commands.
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use clap::Parser;
-use grader::{GradeArguments, ReportArguments};
+use grader::{GradeArguments, Installation, ReportArguments};
 
 #[derive(Parser)]
 #[command(name = "cargo lab", bin_name = "cargo lab")]
@@ -16,9 +17,9 @@ fn main() -> ExitCode {
     if let Some(code) = grader::run_internal() {
         return code;
     }
-    let clone = || starter::Sources::read(&std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../.."));
+    let clone = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("the package is three folders below");
     let done = match Verb::parse() {
-        Verb::Grade(grade) => grade.execute(&clone),
+        Verb::Grade(grade) => grade.execute(Installation::Clone(clone)),
         Verb::Report(report) => report.execute(),
     };
     done.unwrap_or_else(|message| {

@@ -191,6 +191,10 @@ fn build(sources: &Files, crates: &[String], work: &Path, finished: &Path) -> Re
     cargo.env("RUSTC_WORKSPACE_WRAPPER", &wrapper).env(unit::RECORDS, &records).env("CARGO_INCREMENTAL", "0");
     // Disable any compiler cache, because a cache hit would bypass the wrapper.
     cargo.env("RUSTC_WRAPPER", "").env_remove("CARGO_BUILD_TARGET").env("CARGO_BUILD_BUILD_DIR", &target);
+    // Only the workspace's profiles may decide whether debug assertions and overflow checks run.
+    for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(overrides_profiles)) {
+        cargo.env_remove(name);
+    }
     let messages = output_of(cargo.args(["--message-format", "json-render-diagnostics"]))?;
     let artifacts = Vec::from_iter(messages.lines().filter_map(|line| serde_json::from_str(line).ok()));
 
@@ -210,6 +214,11 @@ fn build(sources: &Files, crates: &[String], work: &Path, finished: &Path) -> Re
     fs::write(new.join(DESCRIPTION), description).map_err(at(&new))?;
     files::remove_folder(finished)?;
     fs::rename(&new, finished).map_err(at(finished))
+}
+
+fn overrides_profiles(variable: &str) -> bool {
+    variable.starts_with("CARGO_PROFILE_")
+        || ["RUSTFLAGS", "CARGO_ENCODED_RUSTFLAGS", "CARGO_BUILD_RUSTFLAGS"].contains(&variable)
 }
 
 /// Links the libraries and the `lab` program that cargo has built into `folder`, and returns the program's new path.

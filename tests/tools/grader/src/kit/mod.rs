@@ -12,11 +12,12 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use course_config::Part;
-use starter::Sources;
 
 pub(crate) use self::gradescope::run_as_autograder;
 use crate::files::{self, at};
 use crate::grader::MachineOptions;
+use crate::installation::Installation;
+use crate::regrading::RegradeOptions;
 use crate::results::ResultOptions;
 use crate::workspace::Workspace;
 
@@ -27,7 +28,8 @@ pub(crate) struct KitOptions {
     /// Generate the files needed to grade on this platform, instead of grading locally
     #[arg(long, value_name = "PLATFORM", conflicts_with = "shard")]
     pub(crate) kit: Option<Platform>,
-    /// For Gradescope: the timeout in your autograder settings, up to 40 minutes [default: 10]
+    /// For Gradescope: the timeout in your autograder settings, up to 40 minutes [default: the shortest that the
+    /// parts need]
     #[arg(long, value_name = "MINUTES", requires = "kit", value_parser = clap::value_parser!(u32).range(1..),
         conflicts_with = "shards")]
     timeout: Option<u32>,
@@ -58,16 +60,17 @@ pub(crate) struct Request<'a> {
     pub(crate) time_limit_s: u32,
     pub(crate) jobs: Option<u16>,
     pub(crate) results: &'a ResultOptions,
+    pub(crate) regrade: &'a RegradeOptions,
     pub(crate) machine: &'a MachineOptions,
 }
 
 impl KitOptions {
-    /// Writes the kit, and prints the next steps. `carried` returns this program's own source code.
-    pub(crate) fn write(&self, request: &Request, carried: &dyn Fn() -> Result<Sources, String>) -> Result<(), String> {
+    /// Writes the kit, and prints the next steps.
+    pub(crate) fn write(&self, request: &Request, installation: Installation) -> Result<(), String> {
         files::print(&match (self.kit, self.shards) {
             (Some(Platform::Slurm), Some(shards)) => slurm::write(request, shards)?,
             (_, Some(_)) => return Err("--shards can only be used with --kit slurm".to_owned()),
-            (_, None) => gradescope::write(request, self.timeout, &carried()?)?,
+            (_, None) => gradescope::write(request, self.timeout, &installation.sources()?)?,
         })
     }
 }

@@ -95,17 +95,25 @@ pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<
     }))
 }
 
+/// Splits the heading of an assignment's column, such as `Lab 2 (71)`.
+pub(super) fn title_and_id(heading: &str) -> Option<(&str, &str)> {
+    heading.strip_suffix(')')?.rsplit_once(" (").filter(|(_, id)| sheet::id(id).is_some())
+}
+
+/// Returns true if `wanted` is a column's whole heading, or the title or ID in it.
+pub(super) fn is_named(heading: &str, wanted: &str) -> bool {
+    let (title, id) = title_and_id(heading).unwrap_or((heading, heading));
+    [heading, title, id].iter().any(|name| name.trim().to_lowercase() == wanted.trim().to_lowercase())
+}
+
 /// Finds the column whose heading, title or ID matches `wanted`. Without `wanted`, there must be only one assignment.
 fn find_column(header: &[String], section: usize, wanted: Option<&str>) -> Result<usize, String> {
-    let assignments = header.iter().enumerate().skip(section + 1).filter_map(|(column, heading)| {
-        let (title, id) = heading.strip_suffix(')')?.rsplit_once(" (")?;
-        sheet::id(id).and(check_title(title).ok()).map(|()| (column, [heading.as_str(), title, id]))
-    });
-    let assignments = Vec::from_iter(assignments);
-    let is_wanted =
-        |name: &&str| wanted.is_none_or(|wanted| name.trim().to_lowercase() == wanted.trim().to_lowercase());
-    let found = Vec::from_iter(assignments.iter().filter(|(_, names)| names.iter().any(is_wanted)));
-    let all = Vec::from_iter(assignments.iter().map(|(_, names)| format!("\"{}\"", names[0]))).join(", ");
+    let is_assignment = |heading: &str| title_and_id(heading).is_some_and(|(title, _)| check_title(title).is_ok());
+    let columns = header.iter().enumerate().skip(section + 1);
+    let assignments = Vec::from_iter(columns.filter(|(_, heading)| is_assignment(heading)));
+    let found =
+        Vec::from_iter(assignments.iter().filter(|(_, heading)| wanted.is_none_or(|wanted| is_named(heading, wanted))));
+    let all = Vec::from_iter(assignments.iter().map(|(_, heading)| format!("\"{heading}\""))).join(", ");
     match (&found[..], wanted) {
         ([(column, _)], _) => Ok(*column),
         _ if assignments.is_empty() => {

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 
+use serde::{Deserialize, Serialize};
 use unicode_normalization::UnicodeNormalization;
 
 use super::moodle_names::{self, Fit};
@@ -15,8 +16,9 @@ use crate::grade::{Assignment, Grade};
 use crate::status::Status;
 use crate::submission::{Account, Identity};
 
-/// The students on a platform, taken from the `--sheet` file or from the bulk download.
-#[derive(Debug, PartialEq)]
+/// The students on a platform, taken from the `--sheet` file or from the bulk download. Its fields are part of the
+/// format of the stored settings.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Roster {
     pub(super) platform: Platform,
     /// The headings of the columns that precede the score column.
@@ -28,13 +30,14 @@ pub(super) struct Roster {
     pub(super) students: Vec<Student>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(super) enum Platform {
     Canvas,
     Moodle,
 }
 
-#[derive(Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Student {
     /// The `ID` in Canvas, or the participant's number in Moodle.
     pub(super) id: String,
@@ -62,6 +65,16 @@ pub(super) struct Import {
 /// A remark for the instructor, and the student or submission that it concerns.
 type Gap = (&'static str, String);
 
+impl Platform {
+    /// Returns the name of the import file.
+    pub(super) fn file(self) -> &'static str {
+        match self {
+            Self::Canvas => canvas::FILE,
+            Self::Moodle => moodle::FILE,
+        }
+    }
+}
+
 impl Roster {
     /// Parses a Canvas gradebook or a Moodle grading worksheet. `column` is the value of `--column`.
     pub(super) fn read(bytes: &[u8], column: Option<&str>) -> Result<Self, String> {
@@ -79,6 +92,12 @@ impl Roster {
             Some(student) => Err(format!("{} has two rows; remove one of them", student.label())),
             None => Ok(roster),
         }
+    }
+
+    /// Returns true if the score column contains any grade. Canvas's marks for exempt students are not grades.
+    pub(super) fn has_grades(&self) -> bool {
+        let is_grade = |cell: &str| !["", "EX", "N/A"].iter().any(|mark| cell.eq_ignore_ascii_case(mark));
+        self.students.iter().any(|student| is_grade(&student.grade))
     }
 
     /// Marks the grades whose submissions are late or unsubmitted according to the sheet.
@@ -148,9 +167,10 @@ impl Roster {
             gaps.extend(remarks.into_iter().filter(|(holds, _)| *holds).map(|(_, remark)| (remark, student.label())));
         }
 
-        let (file, team_note) = match self.platform {
-            Platform::Canvas => (canvas::FILE, canvas::TEAM_NOTE),
-            Platform::Moodle => (moodle::FILE, moodle::TEAM_NOTE),
+        let file = self.platform.file();
+        let team_note = match self.platform {
+            Platform::Canvas => canvas::TEAM_NOTE,
+            Platform::Moodle => moodle::TEAM_NOTE,
         };
         let (students, of) = (text::count(rows.len() - 1, "student"), assignment.of());
         let scale = match self.maximum {
@@ -253,6 +273,12 @@ impl Roster {
                 });
                 return rows.collect();
             }
+            // In `team_101_41003_9001_lab.zip`, the student's ID is either 101 or 41003.
+            (Account::Canvas { .. }, Platform::Canvas)
+                if other_id(submission).is_some_and(|id| with_id(&id).is_some()) =>
+            {
+                Vec::new()
+            }
             (Account::Canvas { id }, Platform::Canvas) => Vec::from_iter(id.as_deref().and_then(with_id)),
             (Account::Moodle { participant }, Platform::Moodle) => {
                 return vec![(
@@ -280,6 +306,12 @@ impl Student {
     fn label(&self) -> String {
         format!("{} ({})", self.name, self.id).trim_start().to_owned()
     }
+}
+
+/// Returns the ID that a Canvas upload would belong to if its first number were the end of the student's name.
+fn other_id(submission: &Identity) -> Option<String> {
+    let attachment = submission.attachment.as_ref()?;
+    sheet::id(attachment.name.split_once('_')?.0).map(|_| attachment.id.to_string())
 }
 
 /// Normalizes a name, login or ID for comparison. NFC is needed because macOS may decompose accents in folder names.

@@ -14,6 +14,7 @@ mod json;
 mod junit;
 mod moodle;
 mod moodle_names;
+mod settings;
 mod sheet;
 mod similarity;
 mod statistics;
@@ -30,14 +31,16 @@ use std::sync::OnceLock;
 use clap::Args;
 use starter::Files;
 
-use self::import::Roster;
+use self::import::{Import, Roster};
+use self::settings::{Settings, Sheet};
 use crate::class::STUDENTS;
 use crate::grade::{Assignment, Grade};
 use crate::status::Status;
 use crate::submission::Account;
 use crate::timestamp;
 
-/// The flags that control the result files. `lab grade` and `lab report` share them.
+/// The flags that control the result files. `lab grade` and `lab report` share them, and the output folder remembers
+/// them.
 #[derive(Args, Debug, Default)]
 pub(crate) struct ResultOptions {
     /// Fill in this Canvas gradebook or Moodle grading worksheet (CSV), scaling scores to the assignment's maximum
@@ -55,27 +58,23 @@ pub(crate) struct ResultOptions {
 }
 
 impl ResultOptions {
-    /// Reads the files specified by the flags, so that errors are detected before grading starts.
-    pub(crate) fn check(&self) -> Result<(), String> {
-        self.roster().map(drop)
+    /// Checks the flags against the sheet and the folder `out`, so that errors are detected before grading starts.
+    pub(crate) fn check(&self, out: &Path) -> Result<(), String> {
+        self.settings(out).map(drop)
     }
 
     /// Writes all result files into `out`, and returns the text for standard output.
     pub(crate) fn write(&self, out: &Path, assignment: &Assignment, grades: &[Grade]) -> Result<String, String> {
-        let grades = &self.annotated(grades)?;
-        let imports = match self.roster()? {
-            Some(roster) => vec![roster.fill_in(assignment, grades)],
-            None => {
-                let canvas = canvas::from_download(assignment, grades, self.column.as_deref());
-                canvas.into_iter().chain(moodle::from_download(assignment, grades)).collect()
-            }
-        };
-        let named = &self.roster()?.map_or_else(|| grades.clone(), |roster| roster.with_full_names(grades));
+        let settings = self.settings(out)?;
+        let grades = &annotated(&settings, grades);
+        let (imports, import_advice) = imports(&settings, assignment, grades);
+        let named = &settings.roster().map_or_else(|| grades.clone(), |roster| roster.with_full_names(grades));
         let mut table = table::text(assignment, named);
         if grades.iter().any(|grade| grade.submission.submitted_at.is_some() && grade.submission.is_late.is_none()) {
             table += "Gradescope exports do not include the deadline. Use --due to mark late submissions.\n";
         }
         table.extend(imports.iter().map(|import| format!("\n{}\n", import.notes.join("\n"))));
+        table.extend(import_advice.map(|advice| format!("\n{advice}\n")));
         let (zips, zip_notes) = feedback::pack(out, grades)?;
         table.extend(zip_notes.iter().map(|note| format!("{note}\n")));
         let import_notes = Vec::from_iter(imports.iter().flat_map(|import| import.notes.iter().cloned()));
@@ -93,54 +92,44 @@ impl ResultOptions {
         results.extend(zips.into_iter().map(|zip| (zip.file, zip.bytes)));
         let names = Vec::from_iter(results.iter().map(|(name, _)| *name));
         self.protect_inputs(out, &names)?;
+        settings.write(out)?;
         for (name, bytes) in &results {
             files::replace(&out.join(name), bytes, out)?;
         }
 
         table += &format!("\nWritten to {}: {}\n", out.display(), names.join(", "));
         table += &format!("Each student's report is in the `{STUDENTS}` subfolder.\n");
-        table += &self.note_sheet(out)?;
+        if self.sheet.is_none() && settings.roster().is_some() {
+            table += "The results use the sheet from an earlier command. To use a newer one, pass --sheet.\n";
+        }
         for name in [canvas::FILE, moodle::FILE, feedback::CANVAS_FILE, feedback::MOODLE_FILE] {
             if !names.contains(&name) && out.join(name).exists() {
-                table += &format!("{name} was not updated and may contain outdated scores.\n");
+                table += &format!("{name} was not updated and is out of date; do not upload it.\n");
             }
         }
         Ok(table)
     }
 
-    /// Returns the grades as the instructor sees them: the advice is appended to the notes, and submissions are marked
-    /// as late or unsubmitted according to `--due` and the sheet.
-    fn annotated(&self, grades: &[Grade]) -> Result<Vec<Grade>, String> {
-        let mut grades = grades.to_vec();
-        for Grade { submission, notes, advice, .. } in &mut grades {
-            notes.append(advice);
-            // Only Canvas reports lateness. For other platforms, a `false` in the journal may just mean unknown.
-            if submission.is_late != Some(true) && !matches!(submission.account, Account::Canvas { .. }) {
-                submission.is_late =
-                    submission.submitted_at.zip(self.due).map(|(submitted_at, due)| submitted_at > due);
-            }
-        }
+    /// Returns the settings that `out` has stored, with the flags applied to them.
+    fn settings(&self, out: &Path) -> Result<Settings, String> {
+        let mut settings = Settings::read(out)?;
         if let Some(roster) = self.roster()? {
-            roster.annotate(&mut grades);
+            if self.column.is_none() {
+                settings.check_unnamed(roster, out)?;
+            }
+            settings.sheet = Sheet::Stored(roster.clone());
+        } else if let Some((roster, column)) = settings.roster().zip(self.column.as_ref())
+            && !canvas::is_named(&roster.column, column)
+        {
+            return Err(format!(
+                "{} has used the column \"{}\" of a sheet; to change the column, pass --sheet as well",
+                out.display(),
+                text::line(&roster.column)
+            ));
         }
-        Ok(grades)
-    }
-
-    /// Records the `--sheet` flags in `out`. Returns a warning if they are missing but an earlier command used them.
-    fn note_sheet(&self, out: &Path) -> Result<String, String> {
-        let note = out.join("last-sheet.txt");
-        if let Some(sheet) = &self.sheet {
-            let column = self.column.iter().map(|column| format!(" --column {column:?}"));
-            let flags = format!("--sheet {sheet:?}{}\n", String::from_iter(column));
-            return files::replace(&note, flags.as_bytes(), out).map(|()| String::new());
-        }
-        let warning = |flags| {
-            format!(
-                "warning: the import file was regenerated without your sheet; before importing it, run `lab report` \
-                 with {flags}"
-            )
-        };
-        Ok(fs::read_to_string(note).map(warning).unwrap_or_default())
+        settings.column = self.column.clone().or(settings.column);
+        settings.due = self.due.or(settings.due);
+        Ok(settings)
     }
 
     fn roster(&self) -> Result<Option<&Roster>, String> {
@@ -172,6 +161,43 @@ impl ResultOptions {
             ));
         }
         Ok(())
+    }
+}
+
+/// Returns the grades as the instructor sees them: the advice is appended to the notes, and submissions are marked as
+/// late or unsubmitted according to `--due` and the sheet.
+fn annotated(settings: &Settings, grades: &[Grade]) -> Vec<Grade> {
+    let mut grades = grades.to_vec();
+    for Grade { submission, notes, advice, .. } in &mut grades {
+        notes.append(advice);
+        // Only Canvas reports lateness. For other platforms, a `false` in the journal may just mean unknown.
+        if submission.is_late != Some(true) && !matches!(submission.account, Account::Canvas { .. }) {
+            submission.is_late =
+                submission.submitted_at.zip(settings.due).map(|(submitted_at, due)| submitted_at > due);
+        }
+    }
+    if let Some(roster) = settings.roster() {
+        roster.annotate(&mut grades);
+    }
+    grades
+}
+
+/// Returns the import files, and what to do if one of them cannot be generated.
+fn imports(settings: &Settings, assignment: &Assignment, grades: &[Grade]) -> (Vec<Import>, Option<&'static str>) {
+    let column = settings.column.as_deref();
+    match &settings.sheet {
+        Sheet::Stored(roster) => (vec![roster.fill_in(assignment, grades)], None),
+        Sheet::Lost => (Vec::new(), Some("The import file was made from a sheet. To update it, pass --sheet again.")),
+        Sheet::Unused => {
+            // Canvas puts an unknown column in a new assignment, but Moodle would put unscaled scores in the real one.
+            let mut imports = Vec::from_iter(canvas::from_download(assignment, grades, column));
+            let moodle = moodle::from_download(assignment, grades);
+            if !column.is_some_and(|column| column.eq_ignore_ascii_case(moodle::GRADE)) {
+                return (imports, moodle.map(|_| moodle::NO_SHEET_NOTE));
+            }
+            imports.extend(moodle);
+            (imports, None)
+        }
     }
 }
 

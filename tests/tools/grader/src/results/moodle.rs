@@ -21,6 +21,12 @@ pub(super) const TEAM_NOTE: &str = "This file works only if Moodle is set to Eng
 pub(super) const STATUS_NOTE: &str = "Drafts and late submissions are not marked because the worksheet has no \
      \"Status\" column. Rename the column that shows the submission status to \"Status\".";
 
+pub(super) const NO_SHEET_NOTE: &str = "moodle.csv was not written, because only the grading worksheet gives the \
+     assignment's maximum grade and its groups. Run `lab report` with --sheet, or with --column Grade for unscaled \
+     scores in an assignment without groups.";
+/// The heading of the grade column in English.
+pub(super) const GRADE: &str = "Grade";
+
 /// Moodle's placeholder for a date that is not set.
 const NO_DATE: &str = "-";
 
@@ -37,7 +43,7 @@ pub(super) fn from_download(assignment: &Assignment, grades: &[Grade]) -> Option
     let roster = Roster {
         platform: Platform::Moodle,
         headings: ["Identifier", "Full name", "Last modified (grade)"].map(String::from).into(),
-        column: "Grade".to_owned(),
+        column: GRADE.to_owned(),
         maximum: None,
         students: students.collect(),
     };
@@ -108,7 +114,7 @@ fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) 
 }
 
 /// Returns the number in an identifier, such as `Participant 17` or `Teilnehmer/in17`.
-fn participant(identifier: &str) -> Option<&str> {
+pub(super) fn participant(identifier: &str) -> Option<&str> {
     let (word, number) = identifier.split_at(identifier.find(|character: char| character.is_ascii_digit())?);
     sheet::id(number).filter(|_| !word.is_empty() && !word.contains([',', ';', '\t']))
 }

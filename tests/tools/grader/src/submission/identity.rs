@@ -1,6 +1,8 @@
 //! Defines [`Identity`], which identifies a submission's author and holds the details provided by the learning
 //! platform.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -68,5 +70,24 @@ pub(super) struct Team {
 impl Identity {
     pub(crate) fn new(key: String, name: String, account: Account) -> Self {
         Self { key, name, account, is_late: None, submitted_at: None, attachment: None }
+    }
+
+    /// Returns the identifiers of the submission's authors. No two submissions in a class may share one.
+    pub(crate) fn marks(&self) -> BTreeSet<(&'static str, &str)> {
+        let mut marks = BTreeSet::from([("key", self.key.as_str())]);
+        match &self.account {
+            Account::None => {}
+            Account::Canvas { id } => marks.extend(id.as_deref().map(|id| ("Canvas", id))),
+            Account::Moodle { participant } => _ = marks.insert(("Moodle", participant)),
+            Account::Gradescope { submitters } => {
+                marks.extend(submitters.iter().filter_map(|member| Some(("Gradescope", member.email.as_deref()?))));
+            }
+        }
+        marks
+    }
+
+    /// Returns a number that is higher for the same student's later uploads, if the platform provides one.
+    pub(crate) fn sequence(&self) -> Option<u128> {
+        self.attachment.as_ref().map(|file| file.id).or_else(|| self.submitted_at?.try_into().ok())
     }
 }

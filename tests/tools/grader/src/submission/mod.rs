@@ -8,6 +8,7 @@
 //! Boundary: this module only extracts sources from files. It never runs code, and never unpacks to a path chosen by a
 //! student.
 
+mod age;
 mod bulk;
 mod class;
 mod contents;
@@ -21,6 +22,7 @@ mod key;
 mod meter;
 mod names;
 mod platform;
+mod reader;
 mod replacements;
 mod roster;
 mod student_uploads;
@@ -37,6 +39,7 @@ pub(crate) use self::defect::Defect;
 #[cfg(test)]
 pub(crate) use self::identity::Attachment;
 pub(crate) use self::identity::{Account, Identity, Submitter};
+pub(crate) use self::reader::{Origin, Reader};
 pub(crate) use self::student_uploads::Submission;
 
 /// Finds the submissions in `paths`, and returns them sorted by key. `crates` lists the folders of the student crates,

@@ -35,7 +35,7 @@ pub(super) fn apply(submissions: Vec<Submission>) -> Vec<Submission> {
         settled.push(match repaired_by(&repair, &open) {
             Some(position) => {
                 let original = open.swap_remove(position);
-                replacing(Submission { identity: original.identity.clone(), ..repair }, original)
+                superseding(Submission { identity: original.identity.clone(), ..repair }, original, true)
             }
             None => repair,
         });
@@ -60,15 +60,20 @@ fn owner(identity: &Identity) -> (&'static str, BTreeSet<String>) {
 
 /// Returns a submission's precedence. The submission with the higher rank is graded.
 fn rank(submission: &Submission) -> (bool, Option<u128>) {
-    let numbers = submission.uploads.iter().filter_map(|upload| match submission.identity.account {
-        Account::Canvas { .. } => Some(platform::canvas(&upload.name)?.identity.attachment?.id),
-        _ => platform::gradescope_number(&upload.name)?.parse().ok(),
-    });
-    (submission.is_named, numbers.max())
+    (submission.is_named, submission.number())
 }
 
-fn replacing(mut winner: Submission, mut loser: Submission) -> Submission {
+fn replacing(winner: Submission, loser: Submission) -> Submission {
+    // A separate argument is a repair unless the platform's IDs show that it is a later upload.
+    let is_repair = winner.is_named && !loser.is_named && winner.number() <= loser.number();
+    superseding(winner, loser, is_repair)
+}
+
+fn superseding(mut winner: Submission, mut loser: Submission, is_repair: bool) -> Submission {
     winner.replaced.append(&mut loser.replaced);
+    if is_repair {
+        winner.repaired = Some(winner.replaced.len());
+    }
     winner.replaced.push(loser);
     winner
 }

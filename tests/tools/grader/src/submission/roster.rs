@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry_kind::Kind;
 use super::gradescope::{METADATA, Teams};
-use super::identity::{Account, Identity};
+use super::identity::Identity;
 use super::student_uploads::Submission;
 use super::upload::Upload;
 use super::{format, platform};
@@ -95,7 +95,7 @@ pub(super) fn without_doubles(mut submissions: Vec<Submission>) -> Result<Vec<Su
     submissions.sort_by(|a, b| a.identity.key.cmp(&b.identity.key));
     let mut owners = BTreeMap::new();
     for submission in &submissions {
-        for mark in marks(&submission.identity) {
+        for mark in submission.identity.marks() {
             if let Some(other) = owners.insert(mark, submission) {
                 return Err(format!(
                     "{} has two submissions: {} and {}. Omit one of them, or rename it if it belongs to a different \
@@ -108,18 +108,4 @@ pub(super) fn without_doubles(mut submissions: Vec<Submission>) -> Result<Vec<Su
         }
     }
     Ok(submissions)
-}
-
-/// Returns the identifiers that must be unique across submissions.
-fn marks(identity: &Identity) -> BTreeSet<(&'static str, &str)> {
-    let mut marks = BTreeSet::from([("key", identity.key.as_str())]);
-    match &identity.account {
-        Account::None => {}
-        Account::Canvas { id } => marks.extend(id.as_deref().map(|id| ("Canvas", id))),
-        Account::Moodle { participant } => _ = marks.insert(("Moodle", participant)),
-        Account::Gradescope { submitters } => {
-            marks.extend(submitters.iter().filter_map(|member| Some(("Gradescope", member.email.as_deref()?))));
-        }
-    }
-    marks
 }

@@ -20,12 +20,19 @@ pub(crate) struct Submission {
     /// True if this submission was passed as a separate argument instead of as part of a class.
     pub(super) is_named: bool,
     /// The student's other submissions, which this one supersedes.
-    pub(super) replaced: Vec<Submission>,
+    pub(crate) replaced: Vec<Submission>,
+    /// If this submission is the instructor's repair, the index in `replaced` of the student's own newest upload.
+    pub(super) repaired: Option<usize>,
 }
 
 impl Submission {
     pub(super) fn new(identity: Identity, uploads: Vec<Upload>) -> Self {
-        Self { identity, uploads, notes: Vec::new(), is_named: false, replaced: Vec::new() }
+        Self { identity, uploads, notes: Vec::new(), is_named: false, replaced: Vec::new(), repaired: None }
+    }
+
+    /// If this submission is the instructor's repair, returns the upload that would be graded without it.
+    pub(crate) fn repaired(&self) -> Option<&Self> {
+        self.repaired.map(|index| &self.replaced[index])
     }
 
     /// Treats a folder or archive as a single submission, regardless of its contents.
@@ -36,7 +43,7 @@ impl Submission {
 
     /// Reads the sources of `crates`. If only one crate is being graded, `lone_crate` is its name, and a submission
     /// that contains none of the crates may provide a bare `src` folder instead.
-    pub(crate) fn read(&self, crates: &[String], lone_crate: Option<&String>) -> Result<Contents, Defect> {
+    pub(super) fn read(&self, crates: &[String], lone_crate: Option<&String>) -> Result<Contents, Defect> {
         let mut read = self.read_uploads(crates, lone_crate);
         let mut advice = self.notes.clone();
         for other in &self.replaced {
@@ -56,7 +63,7 @@ impl Submission {
         read
     }
 
-    fn read_uploads(&self, crates: &[String], lone_crate: Option<&String>) -> Result<Contents, Defect> {
+    pub(super) fn read_uploads(&self, crates: &[String], lone_crate: Option<&String>) -> Result<Contents, Defect> {
         match (walk::read(&self.uploads, crates, Limits::USUAL), lone_crate) {
             (Err(defect), Some(name)) if defect.status == Status::Empty => {
                 walk::read_bare(&self.uploads, name).ok_or(defect)

@@ -14,11 +14,12 @@ fn an_invalid_command_is_rejected_before_anything_is_built() {
     let rows = [
         ("grade class --parts 2f", "has no part `2f`"),
         ("grade class --out class/grades", "inside the submissions folder"),
-        ("grade class --workspace class", "class is not a workspace"),
+        ("grade class --workspace tmp", "tmp is not a workspace"),
         ("grade class --secret short", "could be guessed"),
         ("grade class --shard 0/4", "between 1 and N"),
         ("grade class --due 2026-12-19", "date, time and time zone"),
         ("grade --kit gradescope --timeout 90", "at most 40 minutes"),
+        ("grade --kit gradescope --parts 3a,3b --seeds 1000", "fewer --parts or --seeds"),
         ("grade nowhere", "nowhere"),
         ("report class", "class contains no grades"),
     ];
@@ -26,6 +27,12 @@ fn an_invalid_command_is_rejected_before_anything_is_built() {
         let errors = desk.run(words, 2);
         assert!(errors.contains(message) && !errors.contains("building"), "{words}: {errors}");
     }
+}
+
+#[test]
+fn a_gradescope_kit_allows_a_correct_submission_enough_time_by_default() {
+    let text = Desk::new().output("grade --kit gradescope --parts 4a,4b,4c");
+    assert!(text.contains("set the timeout to 20 minutes"), "{text}");
 }
 
 #[test]
@@ -166,7 +173,7 @@ fn a_killed_grader_is_resumed_and_shards_come_to_the_same_table() {
 
     // Only changed submissions are regraded, and grades from a different assignment are not mixed in.
     desk.submission("ada", &[("raft/src/lib.rs".into(), b"fn".to_vec())].into());
-    let again = desk.run(GRADE, 0);
+    let again = desk.run(&format!("{GRADE} --same-seeds"), 0);
     assert!(again.contains(" ada: 0.0 points") && !again.contains(" bob: "), "{again}");
     fs::remove_dir_all(desk.path("class/bob")).unwrap();
     assert!(desk.run(GRADE, 0).contains("such as bob") && !desk.path("grades/similarity/joined/bob.rs").exists());

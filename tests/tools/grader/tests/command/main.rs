@@ -8,15 +8,24 @@
 
 mod class;
 mod guards;
+mod imports;
+mod regrading;
 mod shards;
+mod stored;
+mod trust;
 
 use std::fs;
+use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use serde_json::Value;
 use starter::Files;
 use tempfile::TempDir;
+
+const JOURNAL: &str = "grades/shard-1-of-1.ndjson";
+const CANVAS: &str = r#"{"platform":"canvas","id":"11"}"#;
+const MOODLE: &str = r#"{"platform":"moodle","participant":"31"}"#;
 
 /// These submissions are run only a few times, so compile time matters more than speed.
 const QUICK_PROFILE: &str = "[profile.dev.package]\n\
@@ -63,6 +72,27 @@ fn starting_with(code: &str) -> Files {
     edited(correct(), "let state = State::load(", &format!("{code}\nlet state = State::load("))
 }
 
+fn zip(files: &Files) -> Vec<u8> {
+    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    for (path, bytes) in files {
+        zip.start_file(path.to_str().unwrap(), zip::write::SimpleFileOptions::default()).unwrap();
+        zip.write_all(bytes).unwrap();
+    }
+    zip.finish().unwrap().into_inner()
+}
+
+/// Returns a finished journal in the format of the first release. `account` and `attachment` are JSON, and `digest`
+/// identifies the sources of the only student, who has earned 10 of 20 points on secret seeds.
+fn stored_journal(key: &str, account: &str, attachment: &str, digest: &str) -> String {
+    format!(
+        r#"{{"version":1}}
+{{"header":{{"assignment":{{"parts":[{{"name":"2a","title":"elections","of":20,"is_in_total":true}}],"first_seed":7,"seed_count":null,"tests":"0.2.0","toolchain":"rustc","framework":"f"}},"shard":"1/1","class":["{key}"]}}}}
+{{"entry":{{"grade":{{"hand_in":{{"key":"{key}","name":"ada","account":{account},"is_late":false,"attachment":{attachment}}},"status":"graded","notes":[],"parts":[{{"name":"2a","tenths":100,"has_safety_violation":false,"tests":[]}}],"mistakes":[],"has_page":false,"cpu_ms":1}},"digest":"{digest}","limits":{{"time_s":1800,"memory_mib":2048}}}}}}
+"finished"
+"#
+    )
+}
+
 /// An instructor's working folder, with the submissions in `class`.
 struct Desk(TempDir);
 
@@ -81,6 +111,15 @@ impl Desk {
         starter::write_over(files, &self.path("class").join(student)).unwrap();
     }
 
+    fn write(&self, name: &str, contents: impl Into<Vec<u8>>) {
+        starter::write_over(&[(name.into(), contents.into())].into(), self.0.path()).unwrap();
+    }
+
+    /// Returns every file in a folder, to show that a command has changed nothing.
+    fn files(&self, folder: &str) -> Files {
+        starter::collect(&self.path(folder), [""]).unwrap()
+    }
+
     fn read(&self, name: &str) -> String {
         fs::read_to_string(self.path(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
     }
@@ -92,7 +131,7 @@ impl Desk {
         command.env("RUSTC_BOOTSTRAP", "1").env("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", "true");
         // Cargo 1.89 has no such layout, and rejects that variable unless this one is also set.
         command.env("CARGO_UNSTABLE_BUILD_DIR", "true");
-        if words.starts_with("grade") && !words.contains("--kit gradescope") {
+        if words.starts_with("grade") && !words.contains("--kit gradescope") && !words.contains("--cache") {
             command.arg("--cache").arg(cache());
         }
         command
@@ -101,6 +140,14 @@ impl Desk {
     /// Runs a command, asserts that it exits with `code`, and returns its standard error.
     fn run(&self, words: &str, code: i32) -> String {
         expect(self.command(words).output().unwrap(), code)
+    }
+
+    /// Runs a command that must succeed, and returns its standard output.
+    fn output(&self, words: &str) -> String {
+        let output = self.command(words).output().unwrap();
+        let text = String::from_utf8_lossy(&output.stdout).into_owned();
+        expect(output, 0);
+        text
     }
 
     /// Returns a student's object in `grades/grades.json`.

@@ -68,17 +68,6 @@ fn a_missing_a_doubled_and_a_foreign_shard_are_named() {
 }
 
 #[test]
-fn results_without_the_earlier_sheet_come_with_a_warning() {
-    let desk = Desk::new();
-    store(&desk, "grades", "1-of-1", &journal(1, 1, 200));
-    fs::write(desk.path("book.csv"), "Student,ID,Section,Lab 2 (7)\nada,1,A,\n").unwrap();
-    let warns = |words: &str| {
-        String::from_utf8(desk.command(words).output().unwrap().stdout).unwrap().contains("with --sheet \"book.csv\"")
-    };
-    assert_eq!(["report grades", "report grades --sheet book.csv", "report grades"].map(warns), [false, false, true]);
-}
-
-#[test]
 fn a_journal_that_is_cut_off_anywhere_is_never_taken_for_finished() {
     let (desk, whole) = (Desk::new(), journal(1, 1, 200));
     for end in (0..whole.len() - 1).step_by(37) {

@@ -57,8 +57,7 @@ impl Autograder {
         let source = root.join("source");
         let (path, secret) = (source.join(SETTINGS), source.join(SECRET));
         let settings = Settings::parse(&fs::read(&path).map_err(at(&path))?)?;
-        let workspace =
-            Workspace::choose(Some(&source.join(WORKSPACE)), &[], &|| Err("the kit is damaged".to_owned()))?;
+        let workspace = Workspace::read(&source.join(WORKSPACE), &[])?;
         let parts = workspace.select(&settings.parts)?;
         // Fail if the secret is missing, because creating a new one would give each submission different seeds.
         fs::metadata(&secret).map_err(at(&secret))?;
@@ -76,7 +75,7 @@ impl Autograder {
     fn grade(&self, start: Instant) -> Result<(), String> {
         let schedule = Schedule::new(self.settings.timeout_minutes);
         let log = |what: &str| eprintln!("after {} s: {what}", start.elapsed().as_secs());
-        let contents = self.grader.read(&Submission::at(&self.root.join("submission")));
+        let contents = self.grader.reader().read(&Submission::at(&self.root.join("submission")));
         // If the compiler hangs, leave time to check whether the machine is at fault.
         let mut build = self.grader.build(contents, start + schedule.runs * 2 / 3)?;
         log("compilation finished");

@@ -29,8 +29,6 @@ use crate::framework::Toolchain;
 use crate::secret::Secret;
 use crate::workspace::Workspace;
 
-/// Gradescope's default autograder timeout.
-const TIMEOUT_MINUTES: u32 = 10;
 /// The longest timeout that Gradescope offers.
 const TIMEOUT_MINUTES_MAX: u32 = 40;
 /// The format version of the settings. Increment it when an older program would misread them.
@@ -64,6 +62,7 @@ pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &S
         (machine.cache.is_some(), "--cache"),
         (results.sheet.is_some() || results.column.is_some(), "--sheet and --column"),
         (results.due.is_some(), "--due"),
+        (request.regrade.same_seeds || request.regrade.as_given, "--same-seeds and --as-given"),
     ];
     if let Some((_, words)) = foreign.iter().find(|(is_given, _)| *is_given) {
         return Err(format!(
@@ -79,11 +78,16 @@ pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &S
     let secret =
         request.secret.as_ref().ok_or("the autograder always runs both public and secret seeds; omit --public")?;
     let release = release(&Toolchain::of(&workspace.files)?.version)?;
+    let needed_minutes = || schedule::needed_minutes(&workspace.course, &request.part_names(), request.seed_count);
+    let timeout_minutes = timeout_minutes.or_else(needed_minutes).ok_or(
+        "a correct submission may not finish within Gradescope's longest timeout on half a CPU; grade fewer --parts or \
+         --seeds, or choose a larger container on Gradescope and pass --timeout",
+    )?;
     let settings = Settings {
         version: VERSION,
         parts: request.part_names(),
         seed_count: request.seed_count,
-        timeout_minutes: timeout_minutes.unwrap_or(TIMEOUT_MINUTES),
+        timeout_minutes,
         memory_mib: machine.memory,
         allow_missing_guards: machine.allow_missing_guards,
     };

@@ -62,6 +62,17 @@ fn cost_of(course: &Course, part: &Part, seed_count: Option<u64>) -> u64 {
     part.cpu_seconds.unwrap_or(OTHER_PART_COST).saturating_mul(runs.fold(0, u64::saturating_add)) / costed_runs
 }
 
+fn total_cost(course: &Course, parts: &[String], seed_count: Option<u64>) -> Duration {
+    let costs = parts.iter().filter_map(|name| course.part(name)).map(|part| cost_of(course, part, seed_count));
+    Duration::from_secs(costs.fold(0, u64::saturating_add))
+}
+
+/// Returns the shortest of Gradescope's timeouts in which a correct submission finishes, if there is one.
+pub(super) fn needed_minutes(course: &Course, parts: &[String], seed_count: Option<u64>) -> Option<u32> {
+    let cpu = total_cost(course, parts, seed_count);
+    [10, 20, 30, 40].into_iter().find(|minutes| Schedule::new(*minutes).has_room_for(cpu))
+}
+
 /// Returns a warning if a correct submission could lose points by running out of time.
 pub(super) fn warning(
     timeout_minutes: u32,
@@ -69,11 +80,9 @@ pub(super) fn warning(
     parts: &[String],
     seed_count: Option<u64>,
 ) -> Option<String> {
-    let costs = parts.iter().filter_map(|name| course.part(name)).map(|part| cost_of(course, part, seed_count));
-    let cpu = Duration::from_secs(costs.fold(0, u64::saturating_add));
-    let is_enough = |minutes: &u32| Schedule::new(*minutes).has_room_for(cpu);
-    let advice = match [10, 20, 30, 40].into_iter().find(is_enough) {
-        _ if is_enough(&timeout_minutes) => return None,
+    let cpu = total_cost(course, parts, seed_count);
+    let advice = match needed_minutes(course, parts, seed_count) {
+        _ if Schedule::new(timeout_minutes).has_room_for(cpu) => return None,
         Some(minutes) => format!("regenerate the kit with --timeout {minutes}"),
         None => "grade fewer --parts or --seeds".to_owned(),
     };

@@ -128,7 +128,7 @@ fn the_autograder_ends_early_and_a_short_time_out_is_named() {
 fn the_zip_has_what_gradescope_needs_and_no_solution() {
     let clone = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").canonicalize().unwrap();
     let sources = Sources::read(&clone).unwrap();
-    let mut workspace = Workspace::choose(Some(&clone), &[], &|| unreachable!()).unwrap();
+    let mut workspace = Workspace::read(&clone, &[]).unwrap();
     let parts = vec!["3a".to_owned(), "3b".to_owned()];
     let settings = Settings {
         version: VERSION,

@@ -18,4 +18,10 @@ export PATH=$compiler:$PATH
 
 # The shard count is hard-coded because an array that retries only some shards has fewer tasks.
 shard=${SLURM_ARRAY_TASK_ID:?submit this script with sbatch}/@SHARDS@
-exec @LAB@ grade --shard="$shard" --jobs="${SLURM_CPUS_PER_TASK:-1}" @GRADE_ARGUMENTS@
+rejected=@FOLDER@/shard-$SLURM_ARRAY_TASK_ID.rejected
+rm -f "$rejected"
+status=0
+@LAB@ grade --shard="$shard" --jobs="${SLURM_CPUS_PER_TASK:-1}" @GRADE_ARGUMENTS@ || status=$?
+# A rejected command leaves the shard's earlier grades in place, and the report job must not present them as new.
+[ "$status" != 2 ] || touch "$rejected"
+exit "$status"

@@ -57,7 +57,7 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     replace(&lab, &program, 0o755)?;
     files::remove_folder(&copy)?;
     starter::write_over(&request.workspace.files, &copy)?;
-    let workspace = Workspace::choose(Some(&copy), &[], &|| Err(format!("{} is not a workspace", copy.display())))?;
+    let workspace = Workspace::read(&copy, &[])?;
     let framework = Framework::prepare(&workspace, &cache)?;
 
     let mut grade_arguments = vec![
@@ -71,6 +71,8 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     ];
     grade_arguments.extend(request.seed_count.map(|count| flag("seeds", count.to_string())));
     grade_arguments.extend(machine.allow_missing_guards.then(|| "--allow-missing-guards".into()));
+    grade_arguments.extend(request.regrade.same_seeds.then(|| "--same-seeds".into()));
+    grade_arguments.extend(request.regrade.as_given.then(|| "--as-given".into()));
     for path in request.submissions {
         grade_arguments.push(absolute(path)?.into());
     }
@@ -176,6 +178,7 @@ impl Jobs {
             ("MEMORY_MIB", self.memory_mib.to_string()),
             ("MINUTES", self.minutes.to_string()),
             ("COMPILER", quote([&self.compiler])?),
+            ("FOLDER", quote([folder])?),
             ("LAB", quote([&self.lab])?),
             ("GRADE_ARGUMENTS", quote(&self.grade_arguments)?),
             ("REPORT_ARGUMENTS", quote(&self.report_arguments)?),
@@ -197,7 +200,8 @@ mod tests {
     fn kit(parent: &Path) -> PathBuf {
         let folder = parent.join(HOSTILE.concat());
         fs::create_dir(&folder).unwrap();
-        fs::write(folder.join("lab"), "#!/bin/sh\nprintf '%s\\0' \"${PATH%%:*}\" \"$@\"\n").unwrap();
+        let mock_lab = "#!/bin/sh\nprintf '%s\\0' \"${PATH%%:*}\" \"$@\"\nexit ${MOCK_EXIT:-0}\n";
+        fs::write(folder.join("lab"), mock_lab).unwrap();
         fs::write(parent.join("sbatch"), "#!/bin/sh\nprintf '%s\\n' \"$*\" >&2; echo '17;cluster'\n").unwrap();
         let words = Vec::from_iter(HOSTILE.map(OsString::from));
         let (compiler, lab) = (HOSTILE[1].into(), folder.join("lab"));
@@ -230,6 +234,22 @@ mod tests {
         assert!(
             script.contains("--array=1-4\n#SBATCH --cpus-per-task=2\n#SBATCH --mem-per-cpu=900M\n#SBATCH --time=7\n")
         );
+    }
+
+    #[test]
+    fn the_report_is_not_written_from_old_grades_after_a_task_was_rejected() {
+        let parent = tempfile::tempdir().unwrap();
+        let folder = kit(parent.path());
+        let run = |script: &str, code: &str| {
+            let variables = [("SLURM_ARRAY_TASK_ID", "3"), ("MOCK_EXIT", code)];
+            Command::new("bash").arg(folder.join(script)).envs(variables).output().unwrap()
+        };
+        assert_eq!(run("grade.sbatch", "2").status.code(), Some(2));
+        let report = run("report.sbatch", "0");
+        assert!(report.stdout.is_empty() && String::from_utf8_lossy(&report.stderr).contains("shard-3.log"));
+        assert!(!report.status.success());
+        assert_eq!(run("grade.sbatch", "70").status.code(), Some(70));
+        assert!(run("report.sbatch", "0").status.success());
     }
 
     #[test]

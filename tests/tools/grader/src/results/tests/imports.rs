@@ -1,6 +1,10 @@
 //! Tests the files that Canvas and Moodle import.
 
+use std::path::Path;
+
 use super::*;
+use crate::results::import::Roster;
+use crate::submission::Attachment;
 
 pub(super) const GRADEBOOK: &str = "\
 Student,ID,SIS User ID,SIS Login ID,Section,Notes,\"Lab 1, warm-up (70)\",Lab 2 (71),Labs Current Score,Override Score (2026)
@@ -53,8 +57,8 @@ fn a_download_from_canvas_is_enough() {
 }
 
 #[test]
-fn a_download_from_moodle_is_enough() {
-    let written = write(&[grade("@Ada, \\", moodle("22"), [192, 300, 0])]);
+fn a_download_from_moodle_and_a_column_are_enough() {
+    let written = try_write(&[grade("@Ada, \\", moodle("22"), [192, 300, 0])], None, Some("Grade")).unwrap();
     let expected = ["Identifier,Full name,Last modified (grade),Grade", "Participant 22,\"'@Ada, /\",-,49.2"];
     assert_eq!(written.lines("moodle.csv"), expected);
     written.says("Moodle is set to English and the assignment has no groups");
@@ -83,6 +87,17 @@ fn a_gradebook_gets_scaled_points_and_everybody_without_points_is_named() {
     }
     let split_names = "LastName,FirstName,ID,Section,Lab (1)\nNúñez,José,11,A,\n";
     assert_eq!(points_by_row(&fill_in(&grades, split_names, None), "canvas.csv"), ["Núñez, José: 49.2"]);
+}
+
+#[test]
+fn a_file_name_that_fits_two_students_gives_neither_the_score() {
+    let rows = |id, name: &str| {
+        let mut grade = grade("team", canvas("101"), [200, 300, 0]);
+        grade.submission.attachment = Some(Attachment { owner: "101".into(), id, name: name.into() });
+        points_by_row(&fill_in(&[grade], "Student,ID,Section,Lab (1)\nAl,101,A,\nAda,41003,A,\n", None), "canvas.csv")
+    };
+    assert_eq!(rows(41003, "9001_lab.zip"), [""; 0]);
+    assert_eq!([rows(41003, "my_lab.zip"), rows(41004, "9001_lab.zip")], [["Al: 50"]; 2]);
 }
 
 #[test]
@@ -141,7 +156,8 @@ fn a_translated_worksheet_keeps_its_headings_and_loses_its_feedback() {
         grade("Jo\u{308}rg Mu\u{308}ller", moodle("21"), [191, 300, 0]),
         grade("Ada Lovelace", moodle("22"), [200, 300, 0]),
     ];
-    let written = fill_in(&grades, WORKSHEET, None);
+    assert_eq!(Roster::read(WORKSHEET.as_bytes(), None).unwrap().column, "Bewertung");
+    let written = fill_in(&grades, WORKSHEET, Some("Bewertung"));
     let expected = [
         "ID,Vollständiger Name,Zuletzt geändert (Abgabe),Zuletzt geändert (Bewertung),Bewertung",
         "Teilnehmer/in21,Jörg Müller,\"Montag, 2. März 2026, 09:00\",-,14.73",
@@ -158,11 +174,11 @@ fn a_translated_worksheet_keeps_its_headings_and_loses_its_feedback() {
 
 #[test]
 fn a_moodle_group_gets_its_points_and_a_stranger_with_its_number_does_not() {
-    let written = fill_in(&[grade("RotBlau", moodle("23"), [200, 0, 0])], WORKSHEET, None);
+    let written = fill_in(&[grade("RotBlau", moodle("23"), [200, 0, 0])], WORKSHEET, Some("Bewertung"));
     assert_eq!(points_by_row(&written, "moodle.csv"), ["Teilnehmer/in21: 6", "Teilnehmer/in22: 6"]);
 
     // Participant numbers differ between assignments, so this submission must not match by name alone.
-    let written = fill_in(&[grade("Ada Lovelace", moodle("922"), [200, 0, 0])], WORKSHEET, None);
+    let written = fill_in(&[grade("Ada Lovelace", moodle("922"), [200, 0, 0])], WORKSHEET, Some("Bewertung"));
     assert_eq!(points_by_row(&written, "moodle.csv"), [""; 0]);
     written.says(&format!("{NO_ROW} (1): adalovelace"));
 }
@@ -207,7 +223,7 @@ fn a_wrong_sheet_is_rejected_before_the_grading_with_the_next_step() {
     }
     assert!(try_write(&[], None, Some("Final Score")).err().unwrap().contains("Canvas ignores"));
     let missing = ResultOptions { sheet: Some("no-such.csv".into()), ..ResultOptions::default() };
-    assert!(missing.check().unwrap_err().starts_with("--sheet no-such.csv: "));
+    assert!(missing.check(Path::new("no-such")).unwrap_err().starts_with("--sheet no-such.csv: "));
 }
 
 #[test]

@@ -141,7 +141,7 @@ fn try_write(grades: &[Grade], sheet: Option<&[u8]>, column: Option<&str>) -> Re
     let path = folder.path().join("sheet.csv");
     let sheet = sheet.map(|bytes| fs::write(&path, bytes).unwrap()).map(|()| path);
     let options = ResultOptions { sheet, column: column.map(String::from), ..ResultOptions::default() };
-    options.check()?;
+    options.check(folder.path())?;
     let output = options.write(folder.path(), &assignment(), grades).expect("the check has found every mistake");
     Ok(Written { folder, output })
 }

@@ -163,7 +163,7 @@ fn shards_that_write_concurrently_leave_only_whole_files() {
             });
         }
     });
-    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 5);
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 6);
 
     // A reader that opened the file before it was replaced still sees the complete old contents.
     let reader = fs::File::open(folder.path().join("class.html")).unwrap();

@@ -1,0 +1,97 @@
+//! Reads what has been graded in an output folder, including the grades that later ones have superseded.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use crate::grade::Assignment;
+use crate::journal::{self, Entry, Limits};
+use crate::submission::{Identity, Origin};
+
+/// The records from all journals in a folder.
+pub(super) struct History(Vec<Record>);
+
+/// The facts about one grade that matter for regrading.
+pub(super) struct Record {
+    identity: Identity,
+    /// The digest of the graded sources.
+    pub(super) sources: String,
+    /// `None` if the grade comes from a release that did not record it.
+    origin: Option<Origin>,
+    limits: Limits,
+    was_read: bool,
+    has_full_points: bool,
+    pub(super) is_final: bool,
+    pub(super) has_secret_seeds: bool,
+    /// True if this is the student's latest grade in its journal.
+    pub(super) is_current: bool,
+}
+
+impl History {
+    pub(super) fn read(out: &Path) -> Result<Self, String> {
+        let mut records = Vec::new();
+        for (_, path) in if out.is_dir() { journal::find(out)? } else { Vec::new() } {
+            let journal::Contents { header: Some(header), history, .. } = journal::read(&path)? else { continue };
+            let mut seen = BTreeSet::new();
+            for entry in history.iter().rev() {
+                let marks = entry.grade.submission.marks();
+                records.push(Record::new(entry, &header.assignment, marks.is_disjoint(&seen)));
+                seen.extend(marks);
+            }
+        }
+        Ok(Self(records))
+    }
+
+    /// Returns a student's records. The key is not enough to find them, since Gradescope numbers each submission.
+    pub(super) fn of(&self, identity: &Identity) -> Vec<&Record> {
+        let marks = identity.marks();
+        self.0.iter().filter(|record| !record.identity.marks().is_disjoint(&marks)).collect()
+    }
+}
+
+impl Record {
+    fn new(entry: &Entry, assignment: &Assignment, is_current: bool) -> Self {
+        Self {
+            identity: entry.grade.submission.clone(),
+            sources: entry.sources_digest().to_owned(),
+            origin: entry.origin.clone(),
+            limits: entry.limits,
+            was_read: !entry.grade.status.is_unread(),
+            has_full_points: assignment.is_full(&entry.grade),
+            is_final: !entry.grade.is_open(),
+            has_secret_seeds: assignment.first_seed != 0,
+            is_current,
+        }
+    }
+
+    /// Returns true if the sources with this digest were graded, or found to be unreadable.
+    pub(super) fn has_graded(&self, digest: &str) -> bool {
+        self.sources == digest
+            || self.origin.as_ref().is_some_and(|origin| !origin.is_repaired && origin.upload == digest)
+    }
+
+    /// Returns true if a repair was graded in place of the upload with this digest.
+    pub(super) fn has_repaired(&self, digest: &str) -> bool {
+        self.origin.as_ref().is_some_and(|origin| origin.is_repaired && origin.upload == digest)
+    }
+
+    /// Returns whether the student's upload at the time was `upload`, or `None` if that is unknown. The digests are
+    /// those of the upload and of its repair.
+    pub(super) fn is_for(&self, upload: &Identity, upload_digest: &str, repair_digest: &str) -> Option<bool> {
+        match (&self.origin, self.identity.sequence().zip(upload.sequence())) {
+            (Some(origin), _) => Some(origin.upload == upload_digest),
+            _ if self.sources == upload_digest => Some(true),
+            (None, Some((then, now))) => Some(then == now),
+            (None, None) => (self.was_read && self.sources != repair_digest).then_some(false),
+        }
+    }
+
+    pub(super) fn is_newer_than(&self, upload: &Identity) -> bool {
+        self.identity.sequence().zip(upload.sequence()).is_some_and(|(then, now)| then > now)
+    }
+
+    /// Returns true if these limits would replace a final grade with one that may be lower.
+    pub(super) fn could_fall_under(&self, limits: Limits) -> bool {
+        let is_lower = limits.time_s < self.limits.time_s || limits.memory_mib < self.limits.memory_mib;
+        is_lower && self.is_final && !self.has_full_points
+    }
+}
