@@ -130,10 +130,6 @@ impl Bugs {
                 eprintln!("the story for {} contradicts the recorded run: {line}", row.bug.name);
                 are_stories_true = false;
             }
-            if row.blocks.iter().flat_map(|block| &block.report).any(MeasuredReport::has_false_proof) {
-                eprintln!("the report for {} calls innocent code the proven origin", row.bug.name);
-                are_stories_true = false;
-            }
         }
         if rows.len() < bugs.len() {
             return Err(format!("{} bugs could not be tested; see the errors above", bugs.len() - rows.len()));

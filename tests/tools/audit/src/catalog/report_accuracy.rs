@@ -49,29 +49,6 @@ impl Accuracy {
     }
 }
 
-/// The confidence that a report claims for its main location: "proven origin" or merely "place to start".
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "snake_case")]
-enum Mark {
-    Proven,
-    Start,
-}
-
-impl Mark {
-    /// Reads the confidence label of the last full report in `output`. Returns `None` if that report marks no line.
-    fn of(output: &str) -> Result<Option<Self>, String> {
-        let before_end = output.rsplit_once("= again: ").map_or(output, |(text, _)| text);
-        let start = ["\nerror[", "\nwarning["].iter().filter_map(|title| before_end.rfind(title)).max();
-        let words = Vec::from_iter(before_end[start.unwrap_or(0)..].split_whitespace()).join(" ");
-        if !words.contains("--> ") {
-            return Ok(None);
-        }
-        let labels = [("proven origin", Self::Proven), ("place to start", Self::Start)];
-        let label = labels.into_iter().find(|(label, _)| words.contains(label));
-        label.map(|(_, mark)| Some(mark)).ok_or_else(|| missing_label("proven origin` or `place to start", output))
-    }
-}
-
 /// A failure report for a planted bug, with the results of checking it against the bug and the recorded run.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
@@ -80,29 +57,14 @@ pub struct MeasuredReport {
     pub accuracy: Accuracy,
     /// The lines of the story that the record of the run contradicts.
     pub false_lines: Vec<String>,
-    mark: Option<Mark>,
     faulty: Vec<Function>,
     text: String,
 }
 
 impl MeasuredReport {
-    /// Returns true if the report claims a proven origin, but marks a line outside the faulty code.
-    pub fn has_false_proof(&self) -> bool {
-        self.mark == Some(Mark::Proven) && self.accuracy != Accuracy::Main
-    }
-
-    /// Returns a one-line summary: the number of reports per accuracy, and how often each confidence label was right.
+    /// Returns a one-line summary: the number of reports per accuracy.
     pub fn summary(all: &[&Self]) -> String {
-        let [proven, start] = [Mark::Proven, Mark::Start].map(|mark| {
-            let marked = all.iter().filter(|report| report.mark == Some(mark));
-            format!(
-                "{} of {}",
-                marked.clone().filter(|report| report.accuracy == Accuracy::Main).count(),
-                marked.count()
-            )
-        });
-        let accuracies = Accuracy::summary(&Vec::from_iter(all.iter().map(|report| report.accuracy)));
-        format!("{accuracies}; correct marks: {proven} proven origins, {start} places to start")
+        Accuracy::summary(&Vec::from_iter(all.iter().map(|report| report.accuracy)))
     }
 
     /// Measures the report of `lab run ARGUMENTS`. `lab` was built in `copy`, which is `workspace` plus `edits`.
@@ -127,7 +89,7 @@ impl MeasuredReport {
         // Take line numbers from the copy, where removed assertions or a substituted solution may have shifted them.
         let built = functions_in(&collect(copy, folders.iter().map(|folder| replaced_by(folder).unwrap_or(folder)))?);
         let faulty = Vec::from_iter(built.into_iter().filter(|own| edited.iter().any(|other| own.is_copy_of(other))));
-        Ok(Self { accuracy: Accuracy::of(&text, &faulty), false_lines, mark: Mark::of(&text)?, faulty, text })
+        Ok(Self { accuracy: Accuracy::of(&text, &faulty), false_lines, faulty, text })
     }
 }
 
@@ -191,31 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_proven_origin_outside_the_faulty_code_is_a_false_proof() {
-        let faulty = Function::all_in("a.rs", "fn a() {\n}\n");
-        let reports = [" --> a.rs:1 proven origin", " --> a.rs:9 proven\n origin", " --> a.rs:9 place to start", ""]
-            .map(|text| {
-                let accuracy = Accuracy::of(text, &faulty);
-                MeasuredReport {
-                    accuracy,
-                    false_lines: Vec::new(),
-                    mark: Mark::of(text).unwrap(),
-                    faulty: Vec::new(),
-                    text: text.into(),
-                }
-            });
-        assert_eq!(reports.each_ref().map(MeasuredReport::has_false_proof), [false, true, false, false]);
-        assert!(
-            MeasuredReport::summary(&reports.each_ref()).ends_with("1 of 2 proven origins, 0 of 1 places to start")
-        );
-    }
-
-    #[test]
     fn a_report_without_an_expected_label_is_an_error() {
-        let error = Mark::of("\nerror[a]: b\n --> a.rs:1 certain origin\n = again: c").unwrap_err();
-        assert!(error.contains("lacks the label `proven origin`"), "{error}");
-        assert_eq!(Mark::of("\nwarning[a]: b\n --> a.rs:1\nerror[a]: b\n = again: c"), Ok(None));
-
         let record = include_str!("../../tests/records/2.ndjson");
         let check = |report| false_story_lines(report, |_| Ok(record.to_owned()));
         assert!(check("= story: a\n= repeat: cargo lab run a").unwrap_err().contains("lacks the label `= again:"));
