@@ -100,7 +100,7 @@ impl ProposerRules {
                 let guess = "the clerk proposes in a ballot other than the one it last prepared";
                 return Some(finding.origin(None, guess).evidence(evidence()));
             }
-            let finding = finding.origin(None, "the bug is in how the clerk counts promises");
+            let finding = finding.origin(None, "the bug may be in how the clerk counts promises");
             let completes_majority = self.is_majority(promisers + self.late_promises.len());
             let Some((earlier, late)) = self.late_promises.last().filter(|_| completes_majority) else {
                 return Some(finding.evidence(evidence()));

@@ -2,7 +2,7 @@
 //! led to the failure, two facts that contradict each other, and the state of each server. Read `assembly.rs` first.
 //!
 //! A story states only what the record proves. Guesses about the student's code appear only in [`Story::hint`]. An
-//! [`Origin`] is the source line that a report marks, and says whether the bug is proven to be there.
+//! [`Origin`] is the source line that a report marks as a place to start debugging.
 //!
 //! An event flows one way: from the record, through the model and the analyses, to the choice and the text.
 //!

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Story;
 
-/// The source location that a report marks as the cause of a failure. The finding's own location becomes secondary.
+/// The source location that a report marks as a place to start. The finding's own location becomes secondary.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Origin {
@@ -17,10 +17,6 @@ pub struct Origin {
     /// The number of the event that was recorded at this location.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<u64>,
-    /// True if the record proves that the code here had correct input and produced incorrect output. Otherwise, the
-    /// location is only a starting point for debugging.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_proven: bool,
 }
 
 impl Origin {
@@ -33,15 +29,15 @@ impl Origin {
         Story::with_origin(record, servers, finding).1
     }
 
-    /// Creates an unproven origin, which is only a starting point for debugging.
+    /// Creates an origin at `place`.
     #[doc(hidden)]
     pub fn start(place: &str, label: impl Into<String>, event: Option<u64>) -> Self {
-        Self { place: Some(place.to_owned()), label: label.into(), event, is_proven: false }
+        Self { place: Some(place.to_owned()), label: label.into(), event }
     }
 
     /// Creates an origin without a location. `why` explains why the record does not reveal one.
     pub(crate) fn unknown(why: Option<&str>) -> Self {
         let label = why.map_or("unknown".to_owned(), |why| format!("unknown; {why}"));
-        Self { place: None, label, event: None, is_proven: false }
+        Self { place: None, label, event: None }
     }
 }

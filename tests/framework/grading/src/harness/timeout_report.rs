@@ -26,15 +26,6 @@ impl RaftGroup {
         self.end(self.timeout_finding(rule == Rule::NoLeader.id(), since, servers, message, None))
     }
 
-    /// Adds to `finding` the diagnosis that a graded test gives if it has waited for `servers` from the time `since` on.
-    #[doc(hidden)]
-    pub fn with_diagnosis(&self, mut finding: Finding, since: Duration, servers: &[usize]) -> Finding {
-        let diagnosed = self.timeout_finding(false, since, servers, "", None);
-        finding.notes.extend(diagnosed.notes);
-        finding.awaited = diagnosed.awaited;
-        finding.waited_since(since)
-    }
-
     /// Builds the finding for a wait that has timed out, with a diagnosis of why the servers made no progress, for
     /// [`fail_waiting`](Self::fail_waiting). `called_at` is the start time of a client's unanswered call, if any.
     pub(super) fn timeout_finding(

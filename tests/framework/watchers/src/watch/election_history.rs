@@ -179,7 +179,7 @@ fn interval(all: &[&Candidacy], server: ServerId) -> Option<Duration> {
 
 impl Candidacy {
     /// Describes an election, as in
-    /// `S3 requested votes in term 60: S1 voted for it; S4 refused (more up-to-date log)`.
+    /// `S3 requested votes in term 60: S1 voted for it; S4 refused (already in term 61)`.
     fn words(&self) -> String {
         let part = |(ballot, voters): (&Ballot, &BTreeSet<ServerId>)| {
             let who = listed(&Vec::from_iter(voters.iter().copied()));
@@ -189,7 +189,7 @@ impl Candidacy {
                 Ballot::VotedFor(candidate) => format!(" (already voted for {candidate})"),
                 Ballot::VotedForItself if voters.len() == 1 => " (already voted for itself)".to_owned(),
                 Ballot::VotedForItself => " (already voted for themselves)".to_owned(),
-                Ballot::NewerLog => " (more up-to-date log)".to_owned(),
+                Ballot::NewerLog => " (the request reported an older log)".to_owned(),
                 Ballot::Rejected => String::new(),
             };
             format!("{who} refused{reason}")

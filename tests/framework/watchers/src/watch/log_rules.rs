@@ -62,12 +62,9 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
         (Code::EntriesRemoved, why_not_removable(server, term, first, removed))
     };
     let entries = if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") };
-    Err(Finding::of(code, me, moment)
-        .term(term)
-        .index(first)
-        .subject(entries)
-        .detail(format!(": {why}"))
-        .evidence([moment]))
+    let mut finding = Finding::of(code, me, moment).term(term).index(first).subject(entries);
+    finding.notes.extend(base_move(diff, view));
+    Err(finding.detail(format!(": {why}")).evidence([moment]))
 }
 
 /// Judges a truncation at `first` if an AppendEntries conflicts with an earlier entry, which is still in the log. The removed
@@ -143,9 +140,10 @@ fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) ->
     // `terms` is non-empty only for an AppendEntries that carries entries.
     let of_leader = |open: &&PendingRequest| open.asked.term() == term && !open.terms.is_empty();
     let mut requests = model.server(me).suspects().filter(of_leader);
+    let unsent = "that entry was not in any AppendEntries it was handling";
     let (code, why) = match (role, requests.next(), requests.next()) {
         (RoleName::Leader, ..) => {
-            (Code::EntryNotOfLeader, "a leader may append only entries from its own term".to_owned())
+            (Code::EntryNotOfLeader, "it was the leader, and that entry is from another term".to_owned())
         }
         (_, Some(open), None) => {
             let first = open.brought().next().map_or(0, |id| id.index);
@@ -153,17 +151,23 @@ fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) ->
             let why = format!("that entry was not in the AppendEntries it was handling (entries {first} to {last})");
             (Code::EntryNotSent, why)
         }
-        (_, None, _) if entry.term == term => {
-            (Code::EntryNotOfLeader, "only the leader of the term may append client commands".to_owned())
-        }
-        _ => (Code::EntryNotSent, "that entry was not in any AppendEntries it was handling".to_owned()),
+        (_, None, _) if entry.term == term => (Code::EntryNotOfLeader, format!("it was not the leader, and {unsent}")),
+        _ => (Code::EntryNotSent, unsent.to_owned()),
     };
-    Err(Finding::of(code, me, moment)
-        .term(term)
-        .index(index)
-        .actual(entry.term)
-        .detail(format!("; {why}"))
-        .evidence([moment]))
+    let mut finding = Finding::of(code, me, moment).term(term).index(index).actual(entry.term);
+    finding.notes.extend(base_move(diff, view));
+    Err(finding.detail(format!("; {why}")).evidence([moment]))
+}
+
+/// Returns a note if the log's base has moved in a view that also has new entries. They may be old entries at new
+/// indexes.
+fn base_move(diff: &ViewDiff, view: &View) -> Option<String> {
+    let from = diff.base_before.index;
+    let to = view.base.index;
+    let last = view.last.index;
+    (from != to && !view.changed.is_empty()).then(|| {
+        format!("in the same critical section, its `base` moved from index {from} to {to}; its log now ends at {last}")
+    })
 }
 
 /// Returns the requests that may justify a change to the log of server `me`: its pending requests, and the

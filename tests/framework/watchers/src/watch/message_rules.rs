@@ -85,17 +85,9 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
     let vote = last_view.voted_for.map_or("had not voted".to_owned(), |candidate| format!("had voted for {candidate}"));
     let own = last_view.term;
     let finding = finding(code).actual(term).expected(own).detail(format!(": it was in term {own} and {vote}"));
-    Err(if role == RoleName::Candidate {
-        let has_started_election = (own, last_view.voted_for) == (term, Some(me));
-        finding.guess_if(
-            !has_started_election,
-            "the request is built outside the critical section that starts the election, or it is a pre-vote, which \
-             needs a separate RPC",
-        )
-    } else {
-        let has_led = server.roles.values().any(|role| *role == RoleName::Leader);
-        finding.guess_if(has_led, "the message is built outside the critical section that checks the role and the term")
-    })
+    let has_started_election = (own, last_view.voted_for) == (term, Some(me));
+    let may_be_pre_vote = role == RoleName::Candidate && !has_started_election;
+    Err(finding.guess_if(may_be_pre_vote, "if this request is a pre-vote, it needs a separate RPC"))
 }
 
 /// Reports a request that misdescribes its sender's log, such as a RequestVote with a wrong last entry. The check is
@@ -355,7 +347,19 @@ mod tests {
     }
 
     #[test]
-    fn a_race_is_guessed_only_if_the_server_could_have_lost_one_2a() {
+    fn the_last_entry_in_a_vote_request_is_only_a_claim_2b() {
+        let mut cluster = Cluster::new(2);
+        cluster.publish(&view(S0, 3, &[1, 1]));
+        cluster.publish(&view(S1, 2, &[1]));
+        let call = cluster.ask(S0, S1, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))));
+        let granted = vote(3);
+        let answer = cluster.message_event(call, S1, S0, true, RaftMessage::Vote(&granted));
+        let sentence = logs(&cluster.model, &answer).unwrap_err().sentence();
+        assert!(sentence.contains("S0, whose request gave its last entry as 0 of term 0"), "{sentence}");
+    }
+
+    #[test]
+    fn a_message_of_the_wrong_role_has_a_guess_only_if_it_may_be_a_pre_vote_2a() {
         let has_guess = |shown: &[View], payload: RaftMessage<'_>| {
             let mut cluster = Cluster::new(2);
             shown.iter().for_each(|view| drop(cluster.publish(view)));
@@ -364,7 +368,7 @@ mod tests {
         let (asks, heartbeat) = (request_vote(3, S0, id(0, 0)), append(3, S0, id(0, 0), &[]));
         let (asks, heartbeat) = (RaftMessage::RequestVote(&asks), RaftMessage::AppendEntries(&heartbeat));
         let follows = || view(S0, 3, &[]);
-        assert!(has_guess(&[view(S0, 2, &[]).leads(), follows()], heartbeat));
+        assert!(!has_guess(&[view(S0, 2, &[]).leads(), follows()], heartbeat), "a race is only one possible cause");
         assert!(has_guess(&[follows()], asks));
         assert!(!has_guess(&[follows()], heartbeat), "it has never led");
         assert!(!has_guess(&[follows().votes_for(S0)], asks), "it has started this election");

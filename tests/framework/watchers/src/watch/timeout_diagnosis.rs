@@ -254,7 +254,8 @@ impl Liveness {
             let commits = |peer| Some((peer, model.server(peer).last_view?.commit_index));
             let mut behind = followers().filter_map(commits).filter(|(_, commits)| *commits < end.index);
             // A follower learns of the latest commit only from the next request.
-            let is_overdue = |peer| self.indexes.get(peer).is_none_or(|its: &Indexes| now >= its.commit.1 + SILENT);
+            let is_stalled = |peer| self.indexes.get(peer).is_none_or(|its: &Indexes| now >= its.commit.1 + STALLED);
+            let is_overdue = |peer| now >= own.commit.1 + SILENT || is_stalled(peer);
             if let Some((peer, commits)) = behind.find(|(peer, _)| is_overdue(*peer)) {
                 let fact = format!(
                     "{peer} has the whole log, but its commit index is {commits}, while {leader}'s is {commit_index}"
@@ -264,8 +265,7 @@ impl Liveness {
                 let lost = of_term(model.server(peer).log.last());
                 found.facts.push(format!("it lacks entry {lost}, which is in {peer}'s log"));
             } else {
-                let since = at(own.last.1);
-                found.facts.push(format!("it has committed its whole log, and has appended nothing since {since}"));
+                found.facts.push(format!("its last index and its commit index are both {commit_index}"));
                 found.moments.push(own.last.1);
             }
         }

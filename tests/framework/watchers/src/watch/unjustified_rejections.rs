@@ -119,7 +119,7 @@ impl Rejects {
         }
         let first = std::mem::take(&mut self.votes).first;
         let logs = format!(
-            "; the candidate's last entry was {}, and its own was {}",
+            "; the request gave the candidate's last entry as {}, and its own was {}",
             show_entry(last),
             show_entry(server.log.last())
         );

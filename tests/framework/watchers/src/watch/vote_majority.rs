@@ -373,7 +373,7 @@ mod tests {
             let broken = led_with(voters).unwrap_err();
             assert_eq!(broken.rule, Some("Candidates.2"), "{voters:?}");
         }
-        let expected = "S0 became the leader of term 3 at 0.000s, but it had only 2 of 5 votes, including its own";
+        let expected = "S0 acted as the leader of term 3 at 0.000s, but it had only 2 of 5 votes, including its own";
         assert_eq!(led_with(&[1]).unwrap_err().message, expected);
     }
 

@@ -14,6 +14,8 @@ pub(crate) struct Report {
     workspace: Workspace,
     /// The file name of the snapshot, without its extension.
     name: String,
+    /// The warning that precedes the error, or an empty string. The snapshot does not contain it.
+    leading_warning: String,
     text: String,
     /// `text` with its whitespace collapsed to single spaces.
     pub(crate) words: String,
@@ -33,13 +35,22 @@ impl Report {
     /// Unless the `arguments` contain `--no-shrink`, this replays the shrunk run from the folder `runs`, so that a change
     /// to the shrinker changes no snapshot. If that file is missing, it is created.
     pub(crate) fn of_long_run(switches: &str, arguments: &str) -> Self {
-        let name = format!("{switches} {arguments}").replace(" --", " ").replace([' ', ',', '='], ".");
-        let mut report = Self { workspace: Workspace::with(switches), name, text: String::new(), words: String::new() };
+        let without_folder = arguments.rsplit('/').next().unwrap_or(arguments);
+        let name = format!("{switches} {without_folder}").replace(" --", " ").replace([' ', ',', '='], ".");
+        let mut report = Self {
+            workspace: Workspace::with(switches),
+            name,
+            leading_warning: String::new(),
+            text: String::new(),
+            words: String::new(),
+        };
         let arguments = if arguments.contains("--no-shrink") { arguments } else { &report.saved_run(arguments) };
         let output = report.stdout(&format!("run {arguments}"));
         println!("{output}");
 
         let start = output.find("error[").expect("the run fails");
+        let warning = output[..start].rfind("warning[").unwrap_or(start);
+        report.leading_warning = output[warning..start].to_owned();
         report.text = output[start..].replace(catalog::COPY_MARK, "");
         report.words = Vec::from_iter(report.text.split_whitespace()).join(" ");
         report
@@ -113,12 +124,18 @@ impl Report {
         self
     }
 
-    /// Checks that the story's last line has the location of the marked line.
+    /// Checks that no line of the story has the location of the marked line.
     #[track_caller]
-    pub(crate) fn ends_story_at_mark(self) -> Self {
+    pub(crate) fn keeps_mark_out_of_story(self) -> Self {
         let (file, line) = self.place_after("-->");
-        let (_, story) = self.words.split_once("= story: ").unwrap();
-        assert!(story.split(" = ").next().unwrap().ends_with(&format!("({file}:{line})")));
+        let place = format!("({file}:{line})");
+        self.omits(&place)
+    }
+
+    /// Checks that the report begins with the warning that has this code.
+    #[track_caller]
+    pub(crate) fn begins_with_warning(self, code: &str) -> Self {
+        assert!(self.leading_warning.starts_with(&format!("warning[{code}]")), "no such warning precedes the error");
         self
     }
 

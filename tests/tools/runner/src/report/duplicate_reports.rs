@@ -78,12 +78,7 @@ impl Diagnosis {
         let story = report.story.as_ref();
         Self {
             place: report.marked_place().map(str::to_owned),
-            // Ignore the label of a proven origin, because only some runs with the same bug can prove the origin.
-            label: report
-                .origin
-                .as_ref()
-                .filter(|origin| !origin.is_proven)
-                .map(|origin| without_numbers(&origin.label)),
+            label: report.origin.as_ref().map(|origin| without_numbers(&origin.label)),
             guess: story.and_then(|story| story.hint.as_deref()).map(without_numbers),
             mistake: story.and_then(|story| story.mistake.clone()),
         }

@@ -18,13 +18,16 @@ const CHECK_DELAY_MAX: Duration = Duration::from_millis(100);
 
 /// The warnings whose behavior is enough to make a test's expectation fail, each with the part and task that should
 /// eliminate it. In a step for an earlier task, the warning only shows that the student has not reached that task.
-const DISRUPTIONS: [(Code, (&str, u32)); 13] = [
+const DISRUPTIONS: [(Code, (&str, u32)); 18] = [
     (Code::ElectionTooEarly, ("2a", 2)),
     (Code::NoElection, ("2a", 2)),
     (Code::NoNewElection, ("2a", 2)),
     (Code::TimeoutNotRedrawn, ("2a", 2)),
+    (Code::VoteRequestOfFollower, ("2a", 2)),
     (Code::VoteRefused, ("2a", 3)),
     (Code::VoteLeftOver, ("2a", 3)),
+    (Code::ReplyTermStale, ("2a", 3)),
+    (Code::RoleKeptInNewTerm, ("2a", 3)),
     (Code::MajorityNotUsed, ("2a", 4)),
     (Code::AppendRefused, ("2a", 5)),
     (Code::CandidateIgnoresLeader, ("2a", 5)),
@@ -32,6 +35,8 @@ const DISRUPTIONS: [(Code, (&str, u32)); 13] = [
     (Code::HigherTermIgnored, ("2a", 6)),
     (Code::LostRequestNotResent, ("2b", 5)),
     (Code::MatchIndexFalls, ("2b", 5)),
+    (Code::CommittedEntriesCounted, ("2b", 5)),
+    (Code::UnstoredSnapshotCounted, ("2d", 3)),
 ];
 
 /// Returns the warning that explains why a test's expectation was missed, if there is one. A report begins with it.
@@ -59,14 +64,9 @@ pub(super) fn possible_causes(run: &Run) -> Vec<String> {
     earlier_warnings(run, &|warning| may_cause(run, warning))
 }
 
-/// Formats the possible causes other than `leading`, the warning printed above the report. If `omits_delays` is true,
-/// warnings about lateness are omitted too, because they add nothing to a report that proves the failure's origin.
-pub(super) fn further_causes(run: &Run, leading: Option<&Finding>, omits_delays: bool) -> Vec<String> {
-    let is_delay = |warning: &Finding| {
-        matches!(warning.code, Code::ApplyLate | Code::RetryLate | Code::HeartbeatLate | Code::FirstHeartbeatLate)
-    };
-    let is_new = |warning: &Finding| !(is_like(warning, leading) || omits_delays && is_delay(warning));
-    earlier_warnings(run, &|warning| may_cause(run, warning) && is_new(warning))
+/// Formats the possible causes other than `leading`, the warning printed above the report.
+pub(super) fn further_causes(run: &Run, leading: Option<&Finding>) -> Vec<String> {
+    earlier_warnings(run, &|warning| may_cause(run, warning) && !is_like(warning, leading))
 }
 
 /// Formats the warnings that are not possible causes, except for `leading`, the warning printed above the report.
@@ -78,7 +78,7 @@ fn is_like(warning: &Finding, other: Option<&Finding>) -> bool {
     other.is_some_and(|other| other.definition() == warning.definition())
 }
 
-/// True if `warning` is one of the [`DISRUPTIONS`], and occurred on the server and at the time of a failed expectation.
+/// True if `warning` is one of the [`DISRUPTIONS`], and may have been in effect where an expectation failed.
 fn disrupts(run: &Run, failure: &Finding, warning: &Finding) -> bool {
     let Some((_, due)) = DISRUPTIONS.iter().find(|(code, _)| *code == warning.code) else { return false };
     let test = run.job.case.test;
@@ -88,10 +88,17 @@ fn disrupts(run: &Run, failure: &Finding, warning: &Finding) -> bool {
     let since = failure.waited_since.unwrap_or(failure.at.saturating_sub(CHECK_DELAY_MAX));
     let is_in_group = failure.group.is_none() || failure.group == warning.group;
     let is_there = if failure.node.is_some() { is_same_server(run, failure, warning) } else { is_in_group };
-    // A match index that decreased earlier may still be too low. This counts only in handout steps, because in other
-    // tests late replies often lower the index harmlessly.
-    let lasts = warning.code == Code::MatchIndexFalls && test.handout_step().is_some();
-    is_due && is_expectation && is_there && (warning.at >= since || lasts)
+    is_due && is_expectation && is_there && (warning.at >= since || may_last(run, failure, warning))
+}
+
+/// True if a disruption may have caused `failure` long after `warning`. A run keeps only a warning's first occurrence,
+/// so the server may have behaved in the same way since, and a wrong match index lasts for a whole term.
+fn may_last(run: &Run, failure: &Finding, warning: &Finding) -> bool {
+    if run.job.case.test.handout_step().is_some() {
+        return failure.node == warning.node || warning.code == Code::MatchIndexFalls;
+    }
+    // Outside the steps, late replies often lower a match index harmlessly.
+    failure.waited_since.is_some() && warning.code != Code::MatchIndexFalls
 }
 
 /// True if the warning can make the test of `run` fail, whichever task that test is about.
@@ -168,7 +175,9 @@ fn concerns_same_state(failure: &Finding, warning: &Finding) -> bool {
     let is_same_election = is_about_role(failure) && is_about_role(warning) && failure.term == warning.term;
     let is_panic = matches!(failure.code, Code::Panic | Code::PanicBelowSnapshot);
     let is_rollback = matches!(warning.code, Code::StaleSnapshotInstalled | Code::CommitIndexFalls);
+    let is_about_last_entry = warning.code == Code::LastEntryUnderstated && failure.code == Code::VoteForShorterLog;
     is_panic
+        || is_about_last_entry
         || is_same_election
         || failure.rule_id() == warning.rule_id()
         || is_rollback && failure.rule == Some(Rule::ApplyOrder)
@@ -264,6 +273,23 @@ mod tests {
     }
 
     #[test]
+    fn a_wait_for_a_server_is_explained_by_its_earlier_warning_if_the_effect_may_last() {
+        let explains = |test, code, server| {
+            let failure = of(Code::NoProgress, Some(1), 9).waited_since(Duration::from_secs(5));
+            let run = Run { warnings: vec![of(code, Some(server), 2)], ..Run::sample(test, 0, Some(failure)) };
+            explanation(&run).is_some()
+        };
+        for code in [Code::CommittedEntriesCounted, Code::UnstoredSnapshotCounted] {
+            assert!(explains("snapshot_basic_2d", code, 1), "{code}");
+            assert!(!explains("snapshot_basic_2d", code, 2), "{code}");
+        }
+        assert!(explains("step_grants_vote_2a", Code::VoteRefused, 1));
+        assert!(!explains("step_grants_vote_2a", Code::VoteRefused, 2));
+        assert!(explains("reelection_2a", Code::NeedlessStepDown, 1));
+        assert!(!explains("snapshot_basic_2d", Code::MatchIndexFalls, 1));
+    }
+
+    #[test]
     fn a_warning_about_other_state_of_the_same_server_is_not_a_cause() {
         for failure in [Code::VoteForShorterLog, Code::ThreadLeftAfterKill, Code::TwoLeaders] {
             for warning in [Code::MatchIndexFalls, Code::StaleSnapshotInstalled, Code::HeartbeatLate] {
@@ -271,6 +297,7 @@ mod tests {
             }
         }
         assert!(is_offered(&of(Code::TwoLeaders, Some(1), 9), of(Code::RoleKeptInNewTerm, Some(1), 1)));
+        assert!(is_offered(&of(Code::VoteForShorterLog, Some(1), 9), of(Code::LastEntryUnderstated, Some(1), 1)));
     }
 
     #[test]

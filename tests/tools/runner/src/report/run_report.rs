@@ -143,8 +143,7 @@ fn render(
         .chain(story.beside.iter().map(String::as_str))
         .map(str::trim);
 
-    let has_proven_origin = report.origin.as_ref().is_some_and(|origin| origin.is_proven);
-    let causes = further_causes(&report.run, leading, has_proven_origin && !style.is_verbose);
+    let causes = further_causes(&report.run, leading);
     let account = report.account.as_ref();
 
     // The line where a check failed may be correct, so a short report shows it only if it has no other location.
@@ -189,12 +188,10 @@ fn render(
     diagnostic.render(style)
 }
 
-/// Returns the label for the marked line, which starts with either "proven origin" or "place to start".
+/// Returns the label for the marked line.
 fn mark_label(report: &Report, finding: &Finding) -> String {
-    let origin = report.origin.as_ref();
-    let trust = if origin.is_some_and(|origin| origin.is_proven) { "proven origin" } else { "place to start" };
-    let words = origin.map(|origin| &*origin.label).or_else(|| run_facts::label(&report.run, finding));
-    words.map_or(trust.to_owned(), |words| format!("{trust}: {words}"))
+    let words = report.origin.as_ref().map(|origin| &*origin.label).or_else(|| run_facts::label(&report.run, finding));
+    words.map_or("place to start".to_owned(), |words| format!("place to start: {words}"))
 }
 
 /// Returns the table of the servers' states. A short report includes it only if the servers did not meet an expectation
@@ -260,11 +257,9 @@ fn origin(report: &Report, finding: &Finding, style: Style) -> String {
     };
     // For these findings, the thread that happened to be running is not at fault.
     let is_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable || finding.code == Code::TimeLimit;
-    // `finding.thread` is `None` if the finding blames an earlier critical section rather than the running thread.
-    let by = report
-        .run
-        .caused_by()
-        .filter(|by| !is_by_chance && finding.thread.is_some() && (by.node.is_some() || finding.place.is_some()));
+    // A finding may blame an earlier critical section or message rather than the running thread.
+    let by = report.run.caused_by().filter(|by| !is_by_chance && finding.thread.as_ref() == Some(&by.thread));
+    let by = by.filter(|by| by.node.is_some() || finding.place.is_some());
     let thread = by.map_or(String::new(), |by| {
         format!("; thread `{}` of {}", by.thread, by.node.as_deref().unwrap_or("the test"))
     });
@@ -446,28 +441,16 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_is_either_the_proven_origin_or_a_place_to_start() {
+    fn every_mark_is_a_place_to_start() {
         let mut report = timed_out("reelection_2a", Code::HeartbeatLate);
         report.run.failure_mut().unwrap().finding.place = Some("a.rs:1:1".to_owned());
         assert!(full_report(&report, Style::default()).contains(": place to start\n"));
-        for (is_proven, expected) in [(true, "proven origin: label"), (false, "place to start: label")] {
-            let origin = serde_json::json!({ "place": "a.rs:1:1", "label": "label", "is_proven": is_proven });
-            report.origin = serde_json::from_value(origin).unwrap();
-            let text = full_report(&report, Style::default());
-            assert!(text.contains(expected), "{text}");
-        }
-    }
 
-    #[test]
-    fn only_a_proven_origin_hides_a_late_heartbeat() {
-        let mut report = timed_out("reelection_2a", Code::HeartbeatLate);
-        report.run.failure_mut().unwrap().finding.waited_since = Some(Default::default());
-        for is_proven in [true, false] {
-            let origin = serde_json::json!({ "place": "a.rs:1:1", "label": "label", "is_proven": is_proven });
-            report.origin = serde_json::from_value(origin).unwrap();
-            let text = full_report(&report, Style::default());
-            assert_eq!(text.contains("possible cause: warning[heartbeat-late]"), !is_proven, "{text}");
-        }
+        // The stored origins of earlier releases may have this key.
+        let origin = serde_json::json!({ "place": "a.rs:1:1", "label": "label", "is_proven": true });
+        report.origin = serde_json::from_value(origin).unwrap();
+        let text = full_report(&report, Style::default());
+        assert!(text.contains("place to start: label"), "{text}");
     }
 
     #[test]
@@ -477,6 +460,20 @@ mod tests {
         let text = full_report(&report, Style::VERBOSE);
         assert!(text.contains(&expected) && text.contains("labsim/docs/scheduler.md#points-and-ranks"), "{text}");
         assert!(!full_report(&report, Style::default()).contains("scheduler"));
+    }
+
+    #[test]
+    fn a_report_names_the_running_thread_only_if_the_finding_blames_it() {
+        for (blamed, is_named) in [("sender", true), ("AppendEntries", false)] {
+            let mut run = Run::sample("reelection_2a", 0, Some(Finding::new(Code::GapAccepted)));
+            let failure = run.failure_mut().unwrap();
+            failure.finding.thread = Some(blamed.to_owned());
+            let node = Some("S1".to_owned());
+            let thread = "sender".to_owned();
+            failure.caused_by = Some(CausedBy { node, thread, at: Default::default(), place: None, backtrace: None });
+            let text = full_report(&run.into(), Style::default());
+            assert_eq!(text.contains("thread `sender` of S1"), is_named, "{text}");
+        }
     }
 
     #[test]

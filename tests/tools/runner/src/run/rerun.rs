@@ -83,7 +83,8 @@ impl Pool {
 /// sooner.
 pub(super) fn is_cause_of(rerun: &Run, first: &Run) -> bool {
     let is_sooner = match rerun.failure_signature() == first.failure_signature() {
-        true => rerun.stats.elapsed < first.stats.elapsed,
+        // The same failure may have a better guess in the rerun, which has seen more of the disk.
+        true => rerun.stats.elapsed < first.stats.elapsed || rerun.stats.hash == first.stats.hash,
         // Allow equal times, because one message can fail two different checks.
         false => rerun.stats.elapsed <= first.stats.elapsed,
     };

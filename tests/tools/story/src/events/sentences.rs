@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use raft_interface::{EntryId, Index, RoleName};
+use raft_interface::{EntryId, Index, RoleName, ServerId};
 
 use super::What::{
     Append, Applied, Apply, Boot, Call, Commit, Compact, Crash, Deliver, Installed, Invoke, Kill, Members, Pause,
@@ -49,17 +49,25 @@ impl<'a> Trace<'a> {
             Vote { term, .. } if event.candidacy().is_some() => {
                 format!(" becomes a candidate in term {term} and votes for itself")
             }
+            Vote { candidate: Some(candidate), term } if self.keeps_vote(event, *candidate) => {
+                format!(" still has its vote for {candidate} in term {term}")
+            }
             Vote { candidate, term } if *candidate == event.node => format!(" votes for itself in term {term}"),
             Vote { candidate: Some(candidate), term } => format!(" votes for {candidate} in term {term}"),
             Vote { term, .. } => format!(" withdraws its vote in term {term}"),
             Append { from, entries } => {
                 let terms = Vec::from_iter(entries.iter().map(|entry| entry.term));
-                format!(" adds {} of {} to its log", span(&(*from..from + terms.len() as Index)), of_terms(&terms))
+                let entries = format!("{} of {}", span(&(*from..from + terms.len() as Index)), of_terms(&terms));
+                // If the log's base has moved too, these may be old entries at new indexes.
+                match self.new_base(event) {
+                    Some(_) => format!("'s log now has {entries}"),
+                    None => format!(" adds {entries} to its log"),
+                }
             }
             Truncate(indexes) => format!(" removes {} from its log", span(indexes)),
             Snapshot(base) => format!("'s snapshot now ends with {}", entry(*base)),
             Members { text, .. } => format!("'s log requires it to use the configuration {text}"),
-            Commit { index, .. } if self.installs_snapshot(event, *index) => {
+            Commit { index, .. } if self.new_base(event) == Some(*index) => {
                 format!(" installs a snapshot, which raises its commit index to {index}")
             }
             Commit { index, before } if index < before => format!(" lowers its commit index from {before} to {index}"),
@@ -141,10 +149,15 @@ impl<'a> Trace<'a> {
             };
             let receipt = format!("{to} receives {from}'s {request}");
             let Some((verb, reply)) = verb.zip(reply) else { return receipt };
-            return match reply.at <= arrival.at + AT_ONCE {
-                true => format!("{to} receives and {verb} {from}'s {request}"),
-                false => format!("{receipt}; it {verb} the request at {}", seconds(reply.at)),
-            };
+            if reply.at > arrival.at + AT_ONCE {
+                return format!("{receipt}; it {verb} the request at {}", seconds(reply.at));
+            }
+            // The lines for the handler's changes and saves follow this one, although they precede the reply.
+            let mut between = self.on_node_after(arrival).take_while(|event| event.number < reply.number);
+            if between.any(|event| event.is_change() || matches!(event.what, Write { .. } | Sync { .. })) {
+                return format!("{receipt}; it later {verb} the request");
+            }
+            return format!("{to} receives and {verb} {from}'s {request}");
         }
         let request = self.sending_of(message).and_then(|send| Some((send, send.sent()?)));
         let asked = request.map_or(String::new(), |(send, request)| match request.body {
@@ -196,10 +209,20 @@ impl<'a> Trace<'a> {
         Vec::from_iter(BTreeSet::from_iter(files))
     }
 
-    /// Returns true if the view update that contains `commit` also contains a new snapshot that ends at `index`.
-    fn installs_snapshot(&'a self, commit: Event<'a>, index: Index) -> bool {
-        let mut view = self.in_thread_before(commit).take_while(|event| event.is_change());
-        view.any(is!(Snapshot(base) if base.index == index))
+    /// Returns true if `vote` repeats the server's previous vote, in a term in which `candidate` has not asked for it.
+    fn keeps_vote(&'a self, vote: Event<'a>, candidate: ServerId) -> bool {
+        let Some(previous) = self.since_restart(vote).find(is!(Vote { .. })) else { return false };
+        let Vote { term, .. } = vote.what else { return false };
+        let is_request = |it: Message<'_>| it.asks_for_vote() && it.from == candidate && it.term == term;
+        matches!(previous.what, Vote { candidate: Some(earlier), .. } if earlier == candidate)
+            && self.is_complete()
+            && !self.on_node_before(vote).filter_map(|event| event.arrived()).any(is_request)
+    }
+
+    /// Returns the last index of the new snapshot in the view update that contains `change`, if there is one.
+    fn new_base(&'a self, change: Event<'a>) -> Option<Index> {
+        let mut view = self.in_thread_before(change).take_while(|event| event.is_change());
+        view.find_map(|event| if let Snapshot(base) = event.what { Some(base.index) } else { None })
     }
 }
 
@@ -226,7 +249,8 @@ pub(crate) fn gist(event: Event<'_>) -> String {
         (Body::Other(_), _) => says(message, None),
         (Body::VoteRequest { last }, _) => format!("RequestVote(term {}, {})", message.term, log(last)),
         _ if message.is_request => format!("{}({})", message.method, contents(message)),
-        (_, Some(hint)) if message.is_rejection() => format!("\"no, retry at {hint}\""),
+        // A rejection because of the term leaves the hint at 0.
+        (_, Some(hint @ 1..)) if message.is_rejection() => format!("\"no, retry at {hint}\""),
         _ if message.is_rejection() => "\"no\"".to_owned(),
         (Body::SnapshotReply, _) => "a reply".to_owned(),
         _ => "\"yes\"".to_owned(),

@@ -2,7 +2,7 @@
 
 use super::Run;
 use crate::events::Action::{Lock, Put, Spawn, Take};
-use crate::events::What::{Call, Compact, Deadline, Deliver, Flow, Invoke, Restart, Timer};
+use crate::events::What::{Deadline, Flow, Invoke, Restart, Timer};
 use crate::events::{Event, Key};
 
 impl<'a> Run<'a> {
@@ -42,19 +42,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Returns the input that the thread of `event` is handling and its critical section, if the thread has entered
-    /// exactly one since that input. That section is then the only one in which this thread handled the input.
-    pub(crate) fn sole_section(&self, event: Event<'a>) -> Option<(Event<'a>, Event<'a>)> {
-        let mut steps = self.trace.in_thread_before(event);
-        let mut next_step =
-            || steps.find(is!(Flow(Lock | Take) | Timer { .. } | Deliver(_) | Call { .. } | Compact { .. }));
-        let section = next_step().filter(is!(Flow(Lock)))?;
-        let input = next_step().filter(is!(Deliver(_) | Call { .. } | Compact { .. }))?;
-        Some((input, section))
-    }
-
     /// Returns true if `section` probably locks in a helper function: threads of another kind lock at the same line.
-    pub(crate) fn is_lock_helper(&self, section: Event<'a>) -> bool {
+    fn is_lock_helper(&self, section: Event<'a>) -> bool {
         let mut sections = self.trace.events.iter().filter(|it| it.does(Lock) && it.place() == section.place());
         sections.any(|other| self.trace.job(other) != self.trace.job(section))
     }

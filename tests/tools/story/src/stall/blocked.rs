@@ -94,7 +94,7 @@ impl<'a> Stall<'a> {
             let is_named = self.run.finding.thread.is_some() && last.place() == self.run.finding.place.as_deref();
             let is_expected = self.awaited.is_expected(last) || last.node == self.run.server();
             let rank = match last.wait() {
-                Some(Wait::Lock) => Rank::Doubtful,
+                Some(Wait::Lock) if self.end_of(last) == self.run.end.at => Rank::Doubtful,
                 _ if receivers.contains(&last.thread) && is_expected && is_waiting => Rank::PendingWork,
                 _ if request.is_some() => Rank::BlockedHandler,
                 _ if last.does(Request) && self.is_of_test(thread) && self.awaits_lost_call(thread) => Rank::Doubtful,

@@ -88,7 +88,7 @@ impl<'a> Stall<'a> {
     }
 
     /// Completes the clue for a repeated Raft request by marking the code that should have ended the repetition.
-    /// Returns `None` for ordinary heartbeats, and for requests that were never answered.
+    /// Returns `None` for ordinary heartbeats and elections, and for requests that were never answered.
     pub(super) fn repeated_raft_request(&self, all: &[Exchange<'a>], mut clue: Clue<'a>) -> Option<Clue<'a>> {
         let last = all.iter().rfind(|exchange| exchange.answer.is_some())?;
         let first = all.iter().find(|exchange| exchange.outcome == last.outcome)?;
@@ -100,13 +100,23 @@ impl<'a> Stall<'a> {
         let receiver = section.and_then(|it| self.mark(it, "this handles the repeated reply"));
 
         let mut own = self.events_of(Some(request.from)).chain(self.events_of(None)).filter(|it| self.is_old(it));
-        let is_rejected = last.answer?.arrived()?.is_rejection();
+        let reply = last.answer?.arrived()?;
+        let is_rejected = reply.is_rejection();
         clue.rank = Rank::RaftExchange;
+        if request.asks_for_vote() {
+            // Each election has a new term, so the labels do not speak of a repeated request.
+            let (mark, label) = if self.run.finding.actual.is_some() {
+                (sender, "this starts the elections") // The check has measured equal timeouts.
+            } else if self.run.latest_win(request.to).is_some_and(|won| !self.is_old(won)) {
+                return None; // Elections succeed, so their messages do not explain the stall.
+            } else if is_rejected || reply.term < request.term {
+                (handler, "this answers the vote requests")
+            } else {
+                (receiver, "this handles the granted votes")
+            };
+            return Some(Clue { mark: mark.map(|mark| Origin { label: label.to_owned(), ..mark }), ..clue });
+        }
         let mark = match request.body {
-            // Blame the candidate if the check measured equal timeouts, or if elections repeat although they succeed.
-            Body::VoteRequest { .. } if self.run.finding.actual.is_some() => sender,
-            Body::VoteRequest { .. } if self.run.latest_win(request.to).is_some_and(|won| !self.is_old(won)) => sender,
-            Body::VoteRequest { .. } if is_rejected => handler,
             // Blame the follower if its retry hint does not move the leader to an earlier index.
             Body::AppendRequest { prev, .. } if is_rejected && last.answer?.retry_hint() > Some(prev.index) => handler,
             Body::AppendRequest { prev, terms: [], commit } if !is_rejected => {

@@ -135,17 +135,15 @@ fn an_answered_registration_is_not_an_attempt_of_the_write() {
 }
 
 #[test]
-fn a_lost_write_is_not_told_from_a_wrong_read() {
+fn a_read_that_contradicts_a_write_is_shown_with_both_entries_and_its_reply() {
     let mut run = Run::default();
     let write = run.call(0, &[WRITE], "done");
     let reads = run.call(0, &[OTHER, OTHER], "value");
     let (story, origin) = explain(run, Code::NotLinearizable);
-    assert_eq!(
-        story.beside,
-        ["the tests cannot tell whether the service's state, its reply or the client's use of it is wrong"]
-    );
+    assert!(story.beside.is_empty(), "{story:?}");
+    assert_says(&story, "S0 answers Ok to C0");
     assert!([write[0], reads[1]].iter().all(|section| story.steps.iter().any(|step| step.event == *section)));
-    assert_eq!((&*origin.label, origin.is_proven), ("the service handles the entries of both calls here", false));
+    assert_eq!(origin.label, "the service handles the entries of both calls here");
 }
 
 #[test]

@@ -189,7 +189,7 @@ fn without_digests_it_is_unknown_which_entry_was_committed_properly() {
     run.0.add(2, "probe", 0, &[("lacks", "entry".into()), ("index", 1_u64.into())]);
     run.0.0.iter_mut().for_each(|event| event.fields.retain(|(name, _)| !name.starts_with("digest")));
     let (story, origin) = run.explain(3, 1);
-    assert!(origin.label.starts_with("unknown; the record cannot tell"), "{origin:?}");
+    assert_eq!(origin, Origin::unknown(None));
     assert_eq!(story.hint, None);
 }
 

@@ -111,3 +111,18 @@ fn votes_are_not_compared_with_the_number_of_members_if_that_may_change() {
     let story = end(written, 0, 0, &finding(Code::TooFewVotes, 0).term(2));
     assert_eq!(texts(&story).last(), Some(&"S0 becomes the leader of term 2"));
 }
+
+#[test]
+fn a_vote_that_remains_in_a_new_term_is_not_cast_again() {
+    for (is_asked, expected) in [(true, "S1 votes for S0 in term 2"), (false, "S1 still has its vote for S0 in term 2")]
+    {
+        let mut written = begun();
+        written.add(1, "vote", 0, &numbers([("candidate", 0), ("term", 1)]));
+        if is_asked {
+            written.message("deliver", (0, 1), ("RequestVote", "request", 1), 0, &numbers([("term", 2)]));
+        }
+        written.add(1, "vote", 0, &numbers([("candidate", 0), ("term", 2)]));
+        let story = end(written, 1, 0, &finding(Code::VoteLeftOver, 1));
+        assert!(texts(&story).contains(&expected), "{story:?}");
+    }
+}

@@ -136,7 +136,7 @@ fn a_vote_from_another_term_is_shown_with_the_syncs_before_the_crash() {
 }
 
 #[test]
-fn a_removed_entry_that_returns_is_shown_with_the_save_after_its_removal() {
+fn a_removed_entry_that_returns_is_not_ordered_against_a_save_in_the_same_section() {
     let mut written = begun();
     written.appends(1, 0, 1, &[1, 1]);
     let fields = [("term", 2_u64.into()), ("terms", vec![2].into())];
@@ -151,9 +151,7 @@ fn a_removed_entry_that_returns_is_shown_with_the_save_after_its_removal() {
         lead_up(&end_in_same_section(written, 1, &finding(Code::RestartWithOtherLog, 1).index(2).term(1))),
         [
             "S1 receives S0's request of term 2: entry 1 of term 2",
-            "S1 writes the file `log`: 0 -> 9 bytes",
-            "S1 syncs `log`",
-            "S1 removes entries 1 to 2 from its log, and syncs its disk in the same critical section",
+            "S1 removes entries 1 to 2 from its log",
             "S1 adds entry 1 of term 2 to its log",
             "S1 crashes",
             "S1 restarts with term 2, no vote and a log that ends with entry 2 of term 1",

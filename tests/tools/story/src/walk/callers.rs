@@ -6,7 +6,7 @@
 use grading::check::Code;
 
 use super::{Hop, Walk, Weight, back};
-use crate::events::What::{self, Restart};
+use crate::events::What::{self, Boot, Restart};
 use crate::events::{Action, Event, Key};
 
 impl<'a> Walk<'a> {
@@ -53,7 +53,7 @@ impl<'a> Walk<'a> {
             self.show(Weight::Path, first);
             let restart = self.trace.on_node_before(send).find(is!(Restart));
             if let Some(restart) = restart.filter(|restart| restart.number > first.number) {
-                self.show(Weight::Path, restart);
+                self.show(Weight::Path, self.trace.on_node_after(restart).find(is!(Boot(_))).unwrap_or(restart));
                 return self.suspect("the code that restores the log, or in the code that builds requests");
             }
         }

@@ -30,9 +30,7 @@ impl<'a> Walk<'a> {
             }
         }
         if !is_decided {
-            let why =
-                format!("the record cannot tell which of the two entries at index {index} was committed properly");
-            return Some(Hop::Stop(Origin::unknown(Some(&why))));
+            return Some(Hop::Stop(Origin::unknown(None)));
         }
 
         // Both entries were committed properly, so a leader was elected without the first one.

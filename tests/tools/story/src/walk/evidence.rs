@@ -367,17 +367,8 @@ impl<'a> Walk<'a> {
 
         let disk = Vec::from_iter(run.disk_events_for(change));
         let save = disk.split_inclusive(|event| matches!(event.what, Sync { .. })).next().unwrap_or_default();
-        // A change is recorded at the unlock, so a save in the same critical section would appear to precede it. Such a
-        // save is mentioned in the change's own line instead.
-        let is_inside = |event: &Event<'_>| event.thread == change.thread && event.number < change.number;
-        let (inside, outside): (Vec<Event<'a>>, Vec<_>) = save.iter().copied().partition(|event| is_inside(event));
-        outside.iter().rev().take(EVENTS_MAX).for_each(|event| self.show(Evidence, *event));
-        let outcome = match inside.last().map(|event| &event.what) {
-            Some(Sync { .. }) => ", and syncs its disk in the same critical section",
-            Some(_) => ", and writes to its disk in the same critical section",
-            None if disk.is_empty() && self.trace.is_complete() => "; no write follows",
-            None => "",
-        };
+        save.iter().rev().take(EVENTS_MAX).for_each(|event| self.show(Evidence, *event));
+        let outcome = if disk.is_empty() && self.trace.is_complete() { "; no write follows" } else { "" };
         self.tell(Evidence, change, self.trace.sentence(change)? + outcome);
         Some(())
     }

@@ -83,6 +83,7 @@ impl<'a> Walk<'a> {
     /// Merges the walk's lines into `told`, a story from one of the explainers in `explain`.
     pub(crate) fn added_to(mut self, told: Story) -> Story {
         self.lines.retain(|line| told.steps.iter().all(|step| step.event != line.step.event));
+        self.drop_unordered_saves();
         self.lines.sort_by_key(|line| line.step.event);
         // Among lines of equal weight, drop those in the middle first, since they only pass the value along.
         while self.lines.len() > LINES_MAX {
@@ -100,5 +101,18 @@ impl<'a> Walk<'a> {
         self.story.beside.retain(|note| !story.beside.contains(note));
         story.beside.extend(self.story.beside);
         story
+    }
+
+    /// Drops the writes and syncs that share a critical section with a change in the story. A change is recorded when
+    /// the lock is released, so the record does not show which of the two came first.
+    fn drop_unordered_saves(&mut self) {
+        let run = self.run;
+        let events = self.lines.iter().filter_map(|line| run.trace.event(line.step.event));
+        let mut unordered = Vec::new();
+        for change in events.filter(|event| event.is_change()) {
+            let earlier = run.disk_events_for(change).take_while(|save| save.number < change.number);
+            unordered.extend(earlier.filter(|save| save.thread == change.thread).map(|save| save.number));
+        }
+        self.lines.retain(|line| !unordered.contains(&line.step.event));
     }
 }

@@ -2,9 +2,8 @@
 //!
 //! The walk starts from what a check found to be wrong, such as a reply or a commit. For each such thing, a `behind_*`
 //! function examines the code that produced it. If that code's input was already wrong, the walk continues from the
-//! input. Otherwise, it *marks* the code's source line. A mark is only a starting point for debugging, unless
-//! `proof.rs` proves that it is the origin. If the record is inconclusive, nothing is marked. The story consists of the
-//! events that the walk visits, and of the finding's evidence.
+//! input. Otherwise, it *marks* the code's source line, as a starting point for debugging. If the record is
+//! inconclusive, nothing is marked. The story consists of the events that the walk visits, and of the finding's evidence.
 //!
 //! | File | Purpose |
 //! |---|---|
@@ -16,7 +15,6 @@
 //! | `elections.rs` | Traces a vote or election result back through a Raft group's messages |
 //! | `snapshots.rs` | Traces what Raft delivers to a service through InstallSnapshot requests and restarts |
 //! | `saves.rs` | Traces missing persistent state to the save that should have included it |
-//! | `proof.rs` | Decides whether a mark is the proven origin |
 //! | `subjects.rs`, `evidence.rs` | List the state that each of Raft's rules reads, and show where it came from |
 //! | `cited.rs` | Shows the calls and narrated events that a lab's check cites |
 //! | `lines.rs` | Collects the lines of the story |
@@ -34,7 +32,6 @@ mod entries;
 mod evidence;
 mod lines;
 mod oracle;
-mod proof;
 mod replies;
 mod saves;
 mod service_state;
@@ -95,11 +92,9 @@ impl<'a> Walk<'a> {
                 }
                 Some(Hop::Back(examine)) => examine(self),
                 Some(Hop::Stop(origin)) if origin.place.as_deref().is_none_or(|place| self.run.is_own(place)) => {
-                    return Some(self.proven(origin.place.as_deref()).unwrap_or(origin));
+                    return Some(origin);
                 }
-                Some(Hop::AsReported) if reported.is_some_and(|it| self.run.is_own(it)) => {
-                    return self.proven(reported);
-                }
+                Some(Hop::AsReported) if reported.is_some_and(|it| self.run.is_own(it)) => return None,
                 _ => break,
             };
         }
@@ -122,9 +117,9 @@ impl<'a> Walk<'a> {
         stop.or_else(|| self.suspect(&format!("the code that handles {}", arrival.arrived()?.method)))
     }
 
-    /// Ends the walk without a location, and sets the hint that the bug is in `code`.
+    /// Ends the walk without a location, and sets the hint that the bug may be in `code`.
     fn suspect(&mut self, code: &str) -> Option<Hop<'a>> {
-        self.guess(format!("the bug is in {code}"));
+        self.guess(format!("the bug may be in {code}"));
         Some(Hop::Stop(Origin::unknown(None)))
     }
 

@@ -125,7 +125,7 @@ impl<'a> Walk<'a> {
         let last = *entries.last()?;
         let is_doubled = run.finding.rule == Some(Rule::ExactlyOnce);
         let repeated = (is_doubled && entries.len() > 1).then_some(last);
-        // The requests may differ by a new ID or only by a harmless counter, so the mark on the clerk is unproven.
+        // The requests may differ by a new ID or only by a harmless counter, so the clerk may be innocent.
         let mut variants = earlier.variants.iter().filter(|(arrival, _)| run.is_committed(arrival));
         if is_doubled && variants.any(|(_, is_answered)| !is_answered || repeated.is_none()) {
             let send = last.arrived().and_then(|request| self.trace.sending_of(request));
@@ -147,8 +147,11 @@ impl<'a> Walk<'a> {
             let seen = [wrong.reply].into_iter().chain(later).find(is_in_group).unwrap_or(earlier.reply);
             return back(Self::behind_service_state, ServiceState { seen, effect: first, repeated, read });
         }
-        if !is_in_group(&wrong.reply) || later.iter().any(|reply| reply.number != earlier.reply.number) {
-            return self.suspect("the code that executes one of the commands in the story");
+        // Another request has intervened, whose handler may have read the state at any time since it arrived.
+        later.retain(|reply| reply.number != earlier.reply.number);
+        if !is_in_group(&wrong.reply) || !later.is_empty() {
+            later.iter().for_each(|reply| self.show(Weight::Path, run.trace.request_for(reply)));
+            return Some(Hop::Stop(Origin::unknown(None)));
         }
         let effect = entries.into_iter().find(is_in_group)?;
         let index = effect.entry()?.index;

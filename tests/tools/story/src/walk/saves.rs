@@ -46,7 +46,7 @@ impl<'a> Walk<'a> {
             && let Some(write) = self.save_of_removal(restart)
         {
             self.show(Weight::Path, write);
-            let label = format!("entry {} is removed before this save, but is back after the restart", finding.index?);
+            let label = format!("despite this write, entry {} is back after the restart", finding.index?);
             return self.mark(write, label);
         }
         let boot = self.trace.on_node_after(restart).find(is!(Boot(_)));

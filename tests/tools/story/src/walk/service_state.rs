@@ -6,7 +6,7 @@
 use grading::check::Rule;
 use raft_interface::Index;
 
-use super::{Hop, Walk, back};
+use super::{Hop, Walk, Weight, back};
 use crate::Origin;
 use crate::events::Action::{Decode, Encode};
 use crate::events::What::{Flow, Invoke};
@@ -129,17 +129,17 @@ impl<'a> Walk<'a> {
         let committed = state.read.iter().filter(|arrival| self.run.is_committed(arrival));
         let mut reads = Vec::from_iter(committed.filter_map(|arrival| Some(arrival.entry()?.index)));
         reads.sort_unstable();
-        let why = "the tests cannot tell whether the service's state, its reply or the client's use of it is wrong";
+        // The reply shows whether the server or the client has produced the wrong result.
+        self.show(Weight::Path, Some(state.seen).filter(|seen| seen.sent().is_some()));
         let read = reads.iter().rev().find_map(|read| self.show_handling(state.seen, *read));
         // If the read's handling was not found in the log, only the handling of the write can be marked.
         match (write, read.unwrap_or(write)) {
             (Some(write), Some(read)) if write.place() == read.place() => {
-                self.story.beside.push(why.to_owned());
                 let is_one = read.number == write.number;
                 let entries = if is_one { &format!("entry {index}") } else { "the entries of both calls" };
                 self.mark(read, format!("the service handles {entries} here"))
             }
-            _ => Some(Hop::Stop(Origin::unknown(Some(why)))),
+            _ => Some(Hop::Stop(Origin::unknown(None))),
         }
     }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::{Hop, Walk, Weight, back};
 use crate::events::Action::{Load, Put, Spawn, Take};
 use crate::events::Event;
-use crate::events::What::{Apply, Boot, Crash, Flow, Installed, Restart, Snapshot, Sync};
+use crate::events::What::{Apply, Boot, Crash, Flow, Installed, Restart, Snapshot, Sync, Write};
 use crate::facts::{Lineage, incoming_snapshot};
 
 /// The maximum number of syncs that saving a received snapshot is assumed to take.
@@ -98,7 +98,7 @@ impl<'a> Walk<'a> {
         if let Some(crash) =
             earlier.clone().rfind(|event| matches!(event.what, Crash) && event.number > lineage.last_input)
         {
-            return self.behind_saved_snapshot(crash, &lineage);
+            return self.behind_saved_snapshot(crash, shown, &lineage);
         }
         self.show(Weight::Path, source);
         self.show(Weight::Path, other);
@@ -129,19 +129,27 @@ impl<'a> Walk<'a> {
         self.mark_line(shown, site, "the snapshot's data and index disagree in this request")
     }
 
-    /// Examines a snapshot that is wrong after `crash`.
-    fn behind_saved_snapshot(&mut self, crash: Event<'a>, lineage: &Lineage<'a>) -> Option<Hop<'a>> {
+    /// Examines the wrong snapshot in `shown`, which the server has restored. `crash` is its first one since it got
+    /// that snapshot.
+    fn behind_saved_snapshot(&mut self, crash: Event<'a>, shown: Event<'a>, lineage: &Lineage<'a>) -> Option<Hop<'a>> {
         let mut syncs = self.trace.on_node_before(crash).filter(is!(Sync { .. }));
         let sync = syncs.clone().next()?;
         self.show(Weight::Path, sync);
         self.show(Weight::Path, crash);
 
-        let mut loads = self.trace.on_node_after(crash).filter(is!(Flow(Load)));
-        if let Some(load) = lineage.for_index.and_then(|source| loads.find(|load| load.digest() == source.digest())) {
+        let is_intact = |load: Event<'_>| {
+            load.does(Load) && lineage.for_index.is_some_and(|source| load.digest() == source.digest())
+        };
+        if let Some(load) = self.trace.since_restart(shown).find(|load| is_intact(load)) {
             return self.mark(load, "the snapshot is read here intact, but other data is later passed on");
         }
+
+        let mut since_input = self.trace.on_node_before(shown).take_while(|event| event.number > lineage.last_input);
+        self.show(Weight::Path, since_input.clone().find(is!(Write { before: 1.., after: 0, .. })));
+        // If an earlier restart has read the right data, the first crash did no damage.
+        let has_survived = since_input.any(is_intact);
         let is_its_save = syncs.nth(SYNCS_OF_A_SAVE).is_none_or(|earlier| earlier.number < lineage.last_input);
-        if !is_its_save || self.trace.unsynced_files(crash).is_empty() && sync.at < crash.at {
+        if has_survived || !is_its_save || self.trace.unsynced_files(crash).is_empty() && sync.at < crash.at {
             return self.suspect("the code that saves or restores snapshots");
         }
         self.guess("the crash interrupted a save, and the snapshot and its matching log are not saved atomically");

@@ -101,8 +101,9 @@ fn of_code(code: Code) -> &'static [Subject] {
         CommitByStaleReplies => &[StaleReply, Office, Entry, Input],
         MatchIndexTooHigh | CommittedEntriesCounted | MatchIndexFalls | UnstoredSnapshotCounted => &[MatchIndex, Office],
         StaleMatchIndex => &[StaleReply, MatchIndex, Office],
-        TooFewVotes | MajorityNotUsed => &[Election, Configurations],
-        StaleVotesCounted => &[StaleReply, Election, Configurations],
+        TooFewVotes => &[Election, Output, Configurations],
+        MajorityNotUsed => &[Election, Configurations],
+        StaleVotesCounted => &[StaleReply, Election, Output, Configurations],
         TwoLeaders => &[Election, Rival],
 
         // A server has the wrong role, term or vote.

@@ -126,11 +126,11 @@ impl std::fmt::Display for Code {
 // Message templates that several codes share.
 const OTHER_COMMIT: &str = "{node} committed entry {index} of term {actual}[ at {at}]|, but |{peer} committed \
      entry {index} of term {expected}[ at {since}]";
-const NEW_ENTRY: &str = "{node} appended entry {index} of term {actual}[ at {at}] while in term {term}";
+const NEW_ENTRY: &str = "{node}'s log gained entry {index} of term {actual}[ at {at}] while it was in term {term}";
 const GOES_BACK: &str = "{node}'s {figure} decreased from {expected} to {actual}[ at {at}]";
 const LAST_ENTRY: &str = "{node}'s RequestVote to {peer} in term {term}[ at {at}] claimed that its last entry \
      was {index} of term {actual}|, but |its `View` implies {subject}";
-const FEW_VOTES: &str = "{node} became the leader of term {term}[ at {at}]|, but |it had only {actual} of \
+const FEW_VOTES: &str = "{node} acted as the leader of term {term}[ at {at}]|, but |it had only {actual} of \
      {subject} votes";
 const MATCH_INDEX: &str = "{node}, the leader of term {term}, had match index {actual} for {peer}[ at {at}]";
 const FEW_COPIES: &str =
@@ -167,8 +167,8 @@ codes! {
     StaleVoteGranted = "stale-vote-granted", Some(Rule::RequestVote1), Safety, Safety,
         "{node} voted for {peer} in term {actual}[ at {at}]|, but |its own term was {expected}";
     VoteForShorterLog = "vote-for-shorter-log", Some(Rule::RequestVote2), Safety, Safety,
-        "{node} voted in term {term}[ at {at}] for {peer}, whose last entry was {index} of term {actual}|, but \
-         |{subject}";
+        "{node} voted in term {term}[ at {at}] for {peer}, whose request gave its last entry as {index} of term \
+         {actual}|, but |{subject}";
     VoteRefused = "vote-refused", Some(Rule::RequestVote2), Warning, Liveness,
         "{node} refused to vote for {peer} in term {term}[ at {at} (after another refusal at {since})]|, although \
          |it had not voted in that term";
@@ -273,7 +273,7 @@ codes! {
         "after {node}'s sync[ at {at}], a restart would restore a snapshot up to index {subject} and entry {index} \
          of term {actual}|, but |its log had a different entry {index}, of term {expected}, before that sync";
     RestartFails = "restart-fails", Some(Rule::Persistent), Failure, PromisedBeforePersisted,
-        "{node} could not restart from the state on its disk[ at {at}]";
+        "a server could not start from a copy of {node}'s disk[, made at {at}]";
     IndexReused = "index-reused", Some(Rule::Persistent), Safety, Safety,
         "{subject}";
     StaleVotesCounted = "stale-votes-counted", Some(Rule::StaleReply), Safety, Safety,

@@ -214,7 +214,7 @@ fn an_entry_of_an_earlier_term_waits_for_a_new_entry_3a() {
         &["S0 leads term 3", "S1 has the whole log, but its commit index is 1, while S0's is 2"],
     );
     [S1, S2].into_iter().for_each(|peer| run.shows(&view(peer, 3, &[1, 1]).commits(2).applied(2)));
-    let idle = "it has committed its whole log, and has appended nothing since 0.004s";
+    let idle = "its last index and its commit index are both 2";
     run.expect_reason("NoProgress", &["S0 leads term 3", idle]);
     run.shows(&view(S2, 3, &[1, 1, 2]).commits(2).applied(2));
     let lost = "it lacks entry 3 of term 2, which is in S2's log";
@@ -257,7 +257,7 @@ fn the_last_election_has_its_votes_and_rejections_2a() {
             .for_each(|leaves| run.says(call, S0, voter, leaves, RaftMessage::RequestVote(&asked)));
         [true, false].into_iter().for_each(|leaves| run.says(call, voter, S0, leaves, RaftMessage::Vote(&reply)));
     }
-    let last = "S0 requested votes in term 2: S1 voted for it; S2 refused (more up-to-date log)";
+    let last = "S0 requested votes in term 2: S1 voted for it; S2 refused (the request reported an older log)";
     run.expect_reason("NoLeader", &["only one election was started, in term 2", last]);
 }
 

@@ -187,7 +187,8 @@ fn submits(lab: &Lab) {
     if let Some((server, call)) = last_request.and_then(|(node, call)| Some((lab.layout().server(node.id())?, call))) {
         finding = finding.missed_by(server, LastAct::HandledRequest(call));
     }
-    lab.end(lab.with_diagnosis(finding, since, &[leader]))
+    finding.awaited = [leader as u32].into();
+    lab.end(finding)
 }
 
 fn waits(lab: &Lab) {

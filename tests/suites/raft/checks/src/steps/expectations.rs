@@ -47,8 +47,8 @@ impl Cluster<'_> {
         }
         let mut finding = missed(what, &seen, Some(&whom));
         finding.notes.extend(self.interference(whom.server, since).into_iter().take(INTERFERENCE_LINES_MAX));
-        let servers = Vec::from_iter([whom.server].into_iter().chain(whom.peer));
-        self.lab.with_diagnosis(finding, since, &servers)
+        finding.awaited = [whom.server].into_iter().chain(whom.peer).map(|server| server as u32).collect();
+        finding.waited_since(since)
     }
 
     /// Waits for a call on the awaited route for which `is_meant` is true, as [`expect`](Self::expect) does.
@@ -81,10 +81,16 @@ impl Cluster<'_> {
     /// The bug may be only in `State::view`, so this failure is treated like any finding that depends on a view: a
     /// student can choose to skip it, and a run that searches for harm continues after it.
     pub(super) fn check_view(&self, whom: Whom, what: &str, holds: impl Fn(Published) -> bool) {
-        if self.view(whom.server).is_none_or(holds) || self.lab.findings().goes_on_until_harm() {
+        let Some(view) = self.view(whom.server) else { return };
+        if holds(view) || self.lab.findings().goes_on_until_harm() {
             return;
         }
-        let seen = format!("S{}'s `State::view` does not show this", whom.server);
+        let role = format!("{:?}", view.role).to_lowercase();
+        let vote = view.voted_for.map_or("no vote".to_owned(), |candidate| format!("a vote for {candidate}"));
+        let seen = format!(
+            "S{} last published this state: {role} in term {}, {vote}, `base` at index {}, `last` at index {}",
+            whom.server, view.term, view.base.index, view.last.index
+        );
         let mut finding = missed(what, &seen, Some(&whom));
         finding.rests_on_view = true;
         fail(self.lab, finding);
@@ -172,7 +178,9 @@ pub(super) fn check(lab: &Lab, holds: bool, what: &str, seen: &str) {
 fn missed(what: &str, seen: &str, whom: Option<&Whom>) -> Finding {
     let call = whom.and_then(|whom| whom.call.as_ref());
     let lines = [format!("expected {what}"), seen.to_owned(), call.map(Call::describe).unwrap_or_default()];
-    let message = Vec::from_iter(lines.into_iter().filter(|line| !line.is_empty())).join("\n");
+    let mut lines = Vec::from_iter(lines.into_iter().filter(|line| !line.is_empty()));
+    lines.dedup(); // `seen` may describe the same call.
+    let message = lines.join("\n");
     let replies = call.iter().flat_map(|call| call.replies.first()).map(|reply| reply.sent_at);
     let mut finding = Finding::quoting(Code::ExpectationMissed, message).by_omission();
     if let Some(whom) = whom {

@@ -88,7 +88,7 @@ impl Configurations {
         let first = published.map_or(installs[0].at, |(_, at)| *at);
         let moments = self.moments_of(number).chain(called_at).chain([first, last.at]);
         let finding = Finding::quoting(Code::TwoConfigurations, text).evidence(moments);
-        Some(finding.origin(None, "the bug is in how a controller claims the number of a configuration"))
+        Some(finding.origin(None, "the bug may be in how a controller claims the number of a configuration"))
     }
 }
 

@@ -43,3 +43,19 @@ fn only_a_leader_has_next_and_match_indexes() {
         assert!(report.contains(&format!("match and next index at {leader}:")), "{report}");
     }
 }
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_vote_with_an_old_term_is_blamed_on_the_voter() {
+    Report::of("vote-reply-has-old-term", "initial_election_2a --seed 0")
+        .begins_with_warning("reply-term-stale")
+        .marks_in("request_vote", ".lock()")
+        .omits("repeated");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_report_of_a_follower_that_is_never_repaired_begins_with_its_match_index() {
+    let arguments = "tests/tools/audit/tests/planted/scenarios/late-snapshot.scenario --seed 7 --no-shrink";
+    Report::of("old-snapshot-reply-counted", arguments).begins_with_warning("committed-entries-counted");
+}

@@ -56,10 +56,10 @@ fn an_expectation_without_a_call_marks_the_last_act() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
-fn a_timeout_has_the_diagnosis_of_a_graded_test() {
-    missed("own-copy-not-counted", "step_commits_2b").says("from the current term, but it is not committed");
+fn a_wait_for_one_exchange_has_no_general_diagnosis() {
+    missed("own-copy-not-counted", "step_commits_2b").omits("from the current term");
     missed("deposed-without-timer", "step_steps_down_2a")
-        .says("its election timer is off")
+        .omits("started no election")
         .says("becomes a follower")
         .marks_in("answered", ".lock()");
 }
@@ -68,4 +68,13 @@ fn a_timeout_has_the_diagnosis_of_a_graded_test() {
 #[ignore = "builds the workspace with bugs"]
 fn a_request_that_waits_for_the_lock_has_both_times() {
     missed("apply-under-lock", "step_applies_2b").says("; it accepts the request at ");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_wrong_state_is_not_blamed_on_the_view() {
+    missed("role-not-assigned", "step_asks_for_votes_2a")
+        .begins_with_warning("vote-request-of-follower")
+        .says("published this state: follower")
+        .omits("`State::view`");
 }

@@ -71,7 +71,7 @@ fn an_applier_that_never_wakes_is_named() {
 #[ignore = "builds the workspace with bugs"]
 fn entries_from_the_wrong_index_are_traced_to_the_leader() {
     Report::of("entries-shifted", "adversary_2b --seed 0")
-        .says("to its log, and syncs")
+        .omits("no write follows")
         .says("let requests = state.requests();")
         .says("as entry 2; `entries` must begin");
 }

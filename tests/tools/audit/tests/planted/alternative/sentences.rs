@@ -53,7 +53,7 @@ fn a_vote_has_the_term_of_its_request() {
 #[ignore = "builds the workspace with bugs"]
 fn a_late_election_singles_out_none_of_the_events_that_may_have_reset_the_timer() {
     Report::of("timer-restarted-on-step-down,no-view", "backup_2b --seed 3 --strict=election-too-late")
-        .says("S1 receives and denies")
+        .says("it later denies the request")
         .omits("at 8.755s, which is no reason")
         .marks("raft.ask(");
 }
@@ -101,4 +101,50 @@ fn an_early_election_shows_the_event_that_it_is_measured_from() {
 #[ignore = "builds the workspace with bugs"]
 fn a_leader_with_too_few_votes_is_shown_with_the_replies_that_it_got() {
     Report::of("refusals-counted", "adversary_2a --seed 0").says("refusal to vote").says("with 1 of 3 votes");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn entries_that_get_new_indexes_are_not_said_to_be_appended() {
+    for step in ["step_drops_entries_2d", "step_install_rsm"] {
+        Report::of("snapshot-keeps-entries", &format!("{step} --seed 0 --no-shrink"))
+            .says("its `base` moved from index 0 to")
+            .says("the log changes here")
+            .omits("appended entry");
+    }
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_story_has_no_order_that_the_record_does_not_show() {
+    Report::of("vote-after-save", "persist1_2c --seed 0")
+        .says("error[vote-not-saved]")
+        .says("; it later grants the request")
+        .omits("syncs");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_snapshot_that_only_an_earlier_restart_has_read_is_not_called_intact() {
+    Report::of("restored-snapshot-dropped", "snapshot_init_2d --seed 0").says("-> 0 bytes").omits("intact");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_better_guess_in_the_recorded_run_is_not_taken_for_nondeterminism() {
+    Report::of("vote-after-save", "adversary_2c --seed 0 --no-shrink").says("= story:").omits("does not reproduce");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_candidate_that_sends_entries_is_not_said_to_become_the_leader() {
+    Report::of("candidate-sends-entries", "reelection_2a --seed 0").says("a heartbeat").omits("became the leader");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_thread_that_once_waited_for_a_lock_may_exit() {
+    Report::of_long_run("leader-times-out", "adversary_2a --seed 0 --no-shrink")
+        .begins_with_warning("needless-step-down")
+        .omits("exits");
 }

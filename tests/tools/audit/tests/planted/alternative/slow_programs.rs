@@ -122,7 +122,8 @@ fn a_sender_that_a_new_leader_does_not_wake_is_shown() {
     slow("senders-not-woken", "step_start_2b --seed 0")
         .marks_in("ask", ".lock()")
         .locates("`sender` of S0 waits on a Condvar", "send", ".wait(")
-        .omits("leads to the last request");
+        .omits("leads to the last request")
+        .omits("its whole log");
 }
 
 #[test]

@@ -7,11 +7,18 @@ const ASSIGNMENT: &str = "state.commit_index = ";
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
-fn an_assignment_through_the_guard_is_marked_in_the_report_and_in_its_story() {
+fn an_assignment_through_the_guard_is_marked() {
     Report::of("commits-past-request", "step_catches_up_2b --seed 0")
         .marks_in("append_entries", ASSIGNMENT)
-        .says("the commit index changes here")
-        .ends_story_at_mark();
+        .says("the commit index changes here");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_vote_is_not_placed_at_the_statement_that_cleared_the_previous_one() {
+    Report::of("vote-cleared-in-same-term", "step_one_vote_2a --seed 0")
+        .marks("state.voted_for = None")
+        .keeps_mark_out_of_story();
 }
 
 #[test]

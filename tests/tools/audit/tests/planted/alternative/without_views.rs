@@ -34,7 +34,7 @@ fn a_start_that_appends_after_its_leader_is_deposed_is_found() {
             assert!(output.contains("error[entry-not-"), "{output}");
         }
     }
-    Report::of("start-unlocks,no-view", "adversary_2b --only 12 --seed 0").says("appended entry");
+    Report::of("start-unlocks,no-view", "adversary_2b --only 12 --seed 0").says("`start` returned that entry");
 }
 
 #[test]

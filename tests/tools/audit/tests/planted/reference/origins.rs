@@ -178,3 +178,11 @@ fn an_unfinished_file_is_traced_to_the_report() {
 fn a_rerun_whose_disk_check_fails_at_the_same_time_counts_as_a_reproduction() {
     Report::of("vote-unsaved-without-view", "persist1_2c --seed 0 --strict").says("error[").omits("does not reproduce");
 }
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_write_that_a_move_loses_is_shown_with_the_arrival_of_the_freeze() {
+    Report::of("shard-copied-before-freeze", "adversary_4a --seed 0")
+        .says("request: Freeze")
+        .omits("the code that executes");
+}

@@ -81,8 +81,8 @@ impl Field {
             Self::Term => "the term changes",
             Self::Role => "the role changes",
             Self::Vote | Self::GivenVote => "the vote changes",
-            Self::RemovedEntries => "entries are removed",
-            Self::AddedEntries => "entries are added",
+            // A view cannot tell an added or removed entry from one whose index has changed.
+            Self::RemovedEntries | Self::AddedEntries => "the log changes",
             Self::Snapshot => "the snapshot changes",
             Self::CommitIndex => "the commit index changes",
             Self::AppliedIndex => "the applied index changes",

@@ -95,24 +95,12 @@ impl Change {
         })
     }
 
-    /// Moves the marks of `report` from the critical section of this change to `statement`.
+    /// Moves the mark of `report` from the critical section of this change to `statement`. The story keeps the lines
+    /// that take the lock, because it describes the net effect of a section, to which other statements may contribute.
     pub(crate) fn mark(&self, statement: &Statement, report: &mut Report) {
         report.statement = Some(statement.clone());
         if self.is_of_failure {
-            let is_proven = report.origin.as_ref().is_some_and(|origin| origin.is_proven);
-            let mut origin = Origin::start(&statement.place, &statement.label, Some(self.event));
-            origin.is_proven = is_proven;
-            report.origin = Some(origin);
-        }
-
-        let steps = report.story.as_mut().map_or(&mut [][..], |story| &mut story.steps);
-        let last = steps.last().map(|step| step.event);
-        for step in steps {
-            let is_elsewhere = step.place.as_deref().is_some_and(|place| place != without_column(&self.section));
-            let states_finding = self.is_of_failure && Some(step.event) == last && step.at == self.at && !is_elsewhere;
-            if step.event == self.event || states_finding {
-                step.place = Some(without_column(&statement.place).to_owned());
-            }
+            report.origin = Some(Origin::start(&statement.place, &statement.label, Some(self.event)));
         }
     }
 }
