@@ -207,7 +207,7 @@ fn an_entry_of_an_earlier_term_waits_for_a_new_entry_3a() {
     run.expect_reason("NoProgress", &["S0 leads term 3", waits]);
     run.shows(&view(S0, 3, &[1, 1]).leads().commits(2).applied(2));
     [S1, S2].into_iter().for_each(|peer| run.shows(&view(peer, 3, &[1, 1]).commits(1).applied(1)));
-    assert!(!run.why().1.contains("its commit index"), "the next heartbeat is not due yet");
+    assert!(!run.why().1.contains("has the whole log"), "the next heartbeat is not due yet");
     run.cluster.moment += SILENT;
     run.expect_reason(
         "NoProgress",

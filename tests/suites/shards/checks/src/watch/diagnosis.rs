@@ -212,7 +212,7 @@ impl Watcher {
             }
             (None, Some(freeze)) => {
                 let is_served_by_old_owner = sent_to(freeze.group).any(|rpc| rpc.was_done);
-                let guess = "the group executes commands that follow the Freeze in its log";
+                let guess = "the group serves the shard after the Freeze has read its data";
                 (Some(freeze.step.number), is_served_by_old_owner.then_some(guess))
             }
             (None, None) => (freezes.rfind(|freeze| freeze.at >= begin).map(|freeze| freeze.step.number), None),
