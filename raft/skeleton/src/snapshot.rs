@@ -7,7 +7,7 @@ use crate::peer::Raft;
 
 impl Raft {
     /// Stores `data`, a snapshot of the service's state as of entry `index`, and discards the log through that entry.
-    /// The snapshot is on disk when this returns. A snapshot that is older than the server's own is ignored.
+    /// The snapshot is on disk when this returns. The call is ignored if the server's snapshot already covers `index`.
     ///
     /// # Panics
     ///

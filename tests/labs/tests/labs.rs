@@ -139,11 +139,13 @@ lab_test! { snapshot_install_unreliable_2d, "2d", if_ignored "not implemented ye
 lab_test! { swarm_2d, "2d", if_ignored "not implemented yet; `cargo test 2d` runs it" }
 lab_test! { step_drops_entries_2d, "2d", if_ignored "not implemented yet; `cargo test 2d` runs it" }
 lab_test! { step_before_snapshot_2d, "2d", if_ignored "not implemented yet; `cargo test 2d` runs it" }
+lab_test! { step_same_snapshot_2d, "2d", if_ignored "not implemented yet; `cargo test 2d` runs it" }
 lab_test! { step_saves_snapshot_2d, "2d", if_ignored "not implemented yet; `cargo test 2d` runs it" }
 lab_test! { step_from_snapshot_2d, "2d", if_ignored "not implemented yet; `cargo test 2d` runs it" }
 lab_test! { step_sends_snapshot_2d, "2d", if_ignored "not implemented yet; `cargo test 2d` runs it" }
 lab_test! { step_installs_2d, "2d", if_ignored "not implemented yet; `cargo test 2d` runs it" }
 lab_test! { step_late_snapshot_2d, "2d", if_ignored "not implemented yet; `cargo test 2d` runs it" }
+lab_test! { step_old_snapshot_reply_2d, "2d", if_ignored "not implemented yet; `cargo test 2d` runs it" }
 
 lab_test! { add_servers_2e, "2e", if_ignored "not implemented yet; `cargo test 2e` runs it" }
 lab_test! { adversary_2e, "2e", if_ignored "not implemented yet; `cargo test 2e` runs it" }
@@ -197,6 +199,7 @@ lab_test! { snapshot_unreliable_recover_concurrent_partition_linearizable_3b, "3
 lab_test! { speed_3b, "3b", if_ignored "not implemented yet; `cargo test 3b` runs it" }
 lab_test! { swarm_3b, "3b", if_ignored "not implemented yet; `cargo test 3b` runs it" }
 lab_test! { step_compacts_3b, "3b", if_ignored "not implemented yet; `cargo test 3b` runs it" }
+lab_test! { step_compacts_reads_3b, "3b", if_ignored "not implemented yet; `cargo test 3b` runs it" }
 lab_test! { step_restores_3b, "3b", if_ignored "not implemented yet; `cargo test 3b` runs it" }
 lab_test! { step_installs_3b, "3b", if_ignored "not implemented yet; `cargo test 3b` runs it" }
 lab_test! { step_keeps_numbers_3b, "3b", if_ignored "not implemented yet; `cargo test 3b` runs it" }

@@ -172,6 +172,20 @@ impl RaftGroup {
         }
     }
 
+    /// Passes a snapshot at `index` to a server's Raft, which may already have that snapshot or a later one. Does nothing
+    /// unless the test's service on that server has received `index`.
+    #[doc(hidden)]
+    pub fn repeat_snapshot(&self, server: usize, index: Index) {
+        if self.applied(server) < index {
+            return;
+        }
+        let snapshot = Bytes::from(self.shared.applies.lock().snapshot_at(index));
+        self.ask(server, |raft| {
+            events::transfers_snapshot("compact", index, &snapshot);
+            raft.snapshot(index, snapshot);
+        });
+    }
+
     /// Handles one `ApplyMsg` as the test's service: records and checks it, and takes a snapshot when one is due.
     fn serve(&self, me: ServerId, raft: &dyn Server, message: &ApplyMsg) {
         let (at, server) = (labsim::elapsed(), me.0 as usize);

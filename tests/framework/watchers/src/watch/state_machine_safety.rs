@@ -177,7 +177,8 @@ impl Applies {
     }
 
     /// Encodes a snapshot of the agreed commands up to index `last`.
-    fn snapshot_at(&self, last: Index) -> Vec<u8> {
+    #[doc(hidden)]
+    pub fn snapshot_at(&self, last: Index) -> Vec<u8> {
         let count = usize::try_from(last).expect("a log fits in memory");
         let end = self.encoded_ends[..count].last().copied().unwrap_or(0);
         // This is the encoding of `(last, commands)`, because a sequence starts with its length.

@@ -19,7 +19,8 @@ const SEVEN: Setup = Setup::unreliable(7).key_value(MAX_RAFT_STATE).flexible(3);
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_3B, "snapshot_rpc_3b", THREE, snapshot_rpc)
         .shows("a reconnected server receives a snapshot and serves clients"),
-    test(PART_3B, "snapshot_size_3b", THREE, snapshot_size).shows("a small store produces small snapshots"),
+    test(PART_3B, "snapshot_size_3b", THREE, snapshot_size)
+        .shows("a small store produces small snapshots and a short log"),
     test(PART_3B, "speed_3b", THREE, speed_with_snapshots).shows("snapshots do not keep a client waiting"),
     test(PART_3B, "snapshot_recover_3b", RELIABLE, |lab| workload(lab, 1, &[Crashes]))
         .shows("all servers crash and recover from snapshots"),
@@ -104,6 +105,7 @@ fn speed_with_snapshots(lab: &Lab) {
 }
 
 /// Shows that a snapshot stays small when one key is overwritten many times, as it keeps only the current value.
+/// Then the client only reads, which must not let the log grow beyond its limit either.
 fn snapshot_size(lab: &Lab) {
     const ROUNDS: u32 = 200;
 
@@ -119,4 +121,35 @@ fn snapshot_size(lab: &Lab) {
     let snapshot = (0..lab.count()).map(|server| lab.snapshot_bytes(server)).max().unwrap_or(0);
     lab.economy(snapshot as u64, SMALL_SNAPSHOT, "bytes in a snapshot of one key");
     lab.judge_history();
+
+    lab.with_client(read_until_compacted);
+}
+
+/// Reads until each server has discarded some of these gets from its log, or has shown that they do not enter it.
+pub(crate) fn read_until_compacted(client: &mut Client) {
+    /// The key makes a get about as large as the writes of the other tests.
+    const KEY: &str = "never written";
+    /// No log entry is smaller than this, since it has a term and a command.
+    const ENTRY_BYTES_MIN: usize = 2;
+    const READS_PER_CHECK: usize = 50;
+
+    let lab = client.lab().clone();
+    let sizes = || Vec::from_iter((0..lab.count()).map(|server| lab.state_bytes(server)));
+    let mut growing = Vec::from_iter(0..lab.count());
+    let mut sizes_before = sizes();
+    let mut reads = 0;
+    // The loop terminates, because a log that keeps growing fails the check.
+    while !growing.is_empty() {
+        client.expect(KEY, "");
+        reads += 1;
+        if reads % READS_PER_CHECK == 0 {
+            lab.run_for(ELECTION_TIME); // A service may take its snapshots periodically.
+            lab.check_sizes();
+            growing.retain(|server| lab.state_bytes(*server) != sizes_before[*server]);
+            sizes_before = sizes();
+        }
+        if reads >= READS_PER_CHECK {
+            growing.retain(|server| !lab.has_dropped(*server, reads * ENTRY_BYTES_MIN));
+        }
+    }
 }

@@ -1,7 +1,9 @@
 //! Tests lab part 2D: log compaction (§7).
 
 use labsim::decision::Kind;
+use raft_interface::Index;
 
+use crate::steps::old_snapshot_reply;
 use grading::harness::{Lab, Retry};
 use grading::suites::{LabTest, PART_2D, Setup, test};
 use grading::watch::Goal;
@@ -37,7 +39,8 @@ pub(crate) const TESTS: &[LabTest] = &[
         .must_see(&[Goal::SnapshotInstalled]),
     test(PART_2D, "snapshot_all_crash_2d", SNAPSHOTS, snapshot_all_crash)
         .shows("all servers crash and recover from snapshots"),
-    test(PART_2D, "snapshot_init_2d", SNAPSHOTS, snapshot_init).shows("a snapshot survives repeated restarts"),
+    test(PART_2D, "snapshot_init_2d", SNAPSHOTS, snapshot_init)
+        .shows("a snapshot survives restarts, outdated calls and a reelection"),
 ];
 
 /// What happens to one server in each round of a snapshot test, while the others continue.
@@ -124,7 +127,8 @@ fn snapshot_all_crash(lab: &Lab) {
 }
 
 /// 2D. Shows that a snapshot survives when all servers crash and restart twice in a row. Saving new entries between the
-/// crashes must not erase it.
+/// crashes must not erase it, and neither must calls of `snapshot` with an index that it covers. Finally, a follower is
+/// cut off, and an InstallSnapshot reaches it only after the leader has been reelected. The follower must still catch up.
 fn snapshot_init(lab: &Lab) {
     lab.one(lab.any_command(), 3, Retry::Yes);
     // Commit enough commands to trigger a snapshot.
@@ -135,5 +139,22 @@ fn snapshot_init(lab: &Lab) {
     // Commit one more command, so that the servers save their state again.
     lab.one(lab.any_command(), 3, Retry::Yes);
     lab.restart_all();
+    let last = lab.one(lab.any_command(), 3, Retry::Yes);
+
+    repeat_snapshots(lab, (last + 1) / SNAPSHOT_EVERY * SNAPSHOT_EVERY - 1);
+    // Save again and restart, which shows whether those calls have replaced the snapshot's data.
     lab.one(lab.any_command(), 3, Retry::Yes);
+    lab.restart_all();
+    lab.one(lab.any_command(), 3, Retry::Yes);
+
+    old_snapshot_reply::graded(lab);
+}
+
+/// Calls `snapshot` on each server with `index`, at which its service has taken the latest snapshot, and then with the
+/// index before that.
+pub(crate) fn repeat_snapshots(lab: &Lab, index: Index) {
+    for server in 0..lab.count() {
+        lab.repeat_snapshot(server, index);
+        lab.repeat_snapshot(server, index - 1);
+    }
 }

@@ -12,6 +12,7 @@ use labsim::time::Duration;
 use super::cluster::{
     UnansweredAppend, isolate_leader, leader, own_node, put_at_deposed_leader, wait_until, with_connected_client,
 };
+use crate::part_3b::read_until_compacted;
 use grading::harness::{ELECTION_TIME, Lab};
 use grading::suites::{HandoutStep, MAX_RAFT_STATE, PART_3B, Setup, step};
 use testbed::{Fault, FaultRule, Messages};
@@ -32,6 +33,17 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "Raft never takes a snapshot by itself. Check the size of the log after each command, and call \
              `raft.snapshot` when it reaches `max_raft_state`.",
             "Followers need snapshots too, so take them in the apply thread rather than in the RPC handler.",
+        ]),
+    step(PART_3B, 1, "step_compacts_reads_3b", THREE, compacts_reads)
+        .shows("gets do not fill the log")
+        .situation(
+            "S2 is disconnected. A client writes once, and then keeps reading until the logs of S0 and S1 have shrunk \
+             or stopped growing.",
+        )
+        .hints(&[
+            "A get leaves the store unchanged. If it goes through the log, what does it do to the size of the log?",
+            "Check the size after every command, and pass `raft.snapshot` the index of the last command that you \
+             applied, even if that is a get.",
         ]),
     step(PART_3B, 2, "step_restores_3b", THREE, restores)
         .shows("a restarted server restores its store from the snapshot")
@@ -135,6 +147,14 @@ fn start_without_s2(lab: &Lab) {
 fn compacts(lab: &Lab) {
     start_without_s2(lab);
     write_until_compacted(lab);
+}
+
+fn compacts_reads(lab: &Lab) {
+    start_without_s2(lab);
+    with_connected_client(lab, |client| {
+        client.put("k", "v");
+        read_until_compacted(client);
+    });
 }
 
 fn restores(lab: &Lab) {

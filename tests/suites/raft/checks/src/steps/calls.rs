@@ -70,6 +70,8 @@ pub(super) enum Fate {
     /// The request is delivered, and a duplicate follows after this delay.
     Repeated(Duration),
     ReplyLost,
+    /// The reply is lost if the receiver accepts the request. A rejection arrives.
+    AcceptanceLost,
     ReplyLate(Duration),
 }
 
@@ -77,7 +79,7 @@ impl Fate {
     /// Returns the phase of the call at which to inject a fault, and the fault itself.
     pub(super) fn diversion(self) -> Option<(CallPhase, Diversion)> {
         Some(match self {
-            Self::Arrives => return None,
+            Self::Arrives | Self::AcceptanceLost => return None,
             Self::Lost => (CallPhase::RequestLeaves, Diversion::Lose),
             Self::Held => (CallPhase::RequestLeaves, Diversion::Delay(TIME_LIMIT)),
             Self::Late(delay) => (CallPhase::RequestLeaves, Diversion::Delay(delay)),
@@ -97,6 +99,7 @@ impl fmt::Display for Fate {
             Self::Late(delay) => write!(f, "takes {} ms", delay.as_millis()),
             Self::Repeated(delay) => write!(f, "arrives again after {} ms", delay.as_millis()),
             Self::ReplyLost => write!(f, "loses its reply"),
+            Self::AcceptanceLost => write!(f, "loses its reply if it is accepted"),
             Self::ReplyLate(delay) => write!(f, "has its reply delayed by {} ms", delay.as_millis()),
         }
     }
@@ -257,7 +260,8 @@ impl Calls {
         counts.into_iter().filter_map(line).collect()
     }
 
-    /// Records a message. If it is an outgoing request, returns the fate that `fate_of` assigns to its route.
+    /// Records a message, and returns the fate of its call if that is decided now. For an outgoing request, this is the
+    /// fate that `fate_of` assigns to its route.
     pub(super) fn record(&mut self, event: &MessageEvent<'_>, fate_of: impl Fn(Route) -> Fate) -> Option<Fate> {
         let (rpc, sender, entry, entries, leader_commit) = match event.payload {
             RaftMessage::Vote(reply) => return self.record_reply(event, reply.granted, 0),
@@ -293,6 +297,10 @@ impl Calls {
         let call = self.of_paper.iter_mut().rfind(|call| call.number == event.call)?;
         if event.leaves {
             call.replies.push(Reply { sent_at: event.at, term: event.term(), is_yes, retry_at });
+            if is_yes && call.fate == Fate::AcceptanceLost {
+                call.fate = Fate::ReplyLost;
+                return Some(call.fate);
+            }
         } else {
             call.has_returned = true;
             let route = call.route;

@@ -108,9 +108,18 @@ impl State {
 impl<'a> Cluster<'a> {
     /// Starts the servers of `lab`. The `rules` apply from the very first message.
     pub(super) fn start(lab: &'a Lab, rules: &[(Route, Fate)]) -> Self {
-        // A step changes the clock of every leader that it chooses, which suppresses most warnings. Keep this one,
-        // because it can explain why a leader is stuck.
+        let cluster = Self::attach(lab);
+        rules.iter().for_each(|(route, fate)| cluster.set(*route, *fate));
+        lab.start_all();
+        cluster
+    }
+
+    /// Takes control of the servers of `lab`, which may already be running. They must all be connected.
+    pub(super) fn attach(lab: &'a Lab) -> Self {
+        // A step changes the clock of every leader that it chooses, which suppresses most warnings. Keep these,
+        // because they can explain why a leader is stuck.
         lab.never_excuse(Code::MatchIndexFalls);
+        lab.never_excuse(Code::CommittedEntriesCounted);
         let state = Arc::new(Mutex::new(State { rates_ppm: vec![0; lab.count()], ..State::default() }));
         let (shared, weak, group) = (Arc::clone(&state), lab.downgrade(), lab.layout().clone());
         lab.network().observe(move |message| {
@@ -147,10 +156,7 @@ impl<'a> Cluster<'a> {
             let published = Published { term, role, voted_for, base, last };
             shared.lock().views.insert(view.server.0 as usize, published);
         }));
-        let cluster = Self { lab, state };
-        rules.iter().for_each(|(route, fate)| cluster.set(*route, *fate));
-        lab.start_all();
-        cluster
+        Self { lab, state }
     }
 
     /// Sets the fate of the calls on `route` that are made from now on.

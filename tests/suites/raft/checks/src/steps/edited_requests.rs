@@ -18,17 +18,19 @@ use grading::student::{Contents, student};
 ///
 /// The replies are lost, also after `body`, because the leader would take them to acknowledge the entries that it sent.
 pub(super) fn with_entries_removed(cluster: &Cluster<'_>, route: Route, body: impl FnOnce()) {
-    with_edited_heartbeats(cluster, route, |_| (), body);
+    with_edited_heartbeats(cluster, route, Fate::ReplyLost, |_| (), body);
 }
 
 /// Like [`with_entries_removed`], but also applies `edit`. Figure 2 must allow the leader to send the resulting request.
+/// The `fate` of the calls must drop every reply that accepts one.
 pub(super) fn with_edited_heartbeats(
     cluster: &Cluster<'_>,
     route: Route,
+    fate: Fate,
     edit: impl Fn(&mut AppendEntriesArgs) + Send + Sync + 'static,
     body: impl FnOnce(),
 ) {
-    cluster.set(route, Fate::ReplyLost);
+    cluster.set(route, fate);
     note!("step", "from now on the step removes the entries from each {route}");
     let sender = cluster.lab.node(route.from);
     let receiver = cluster.lab.node(route.to);

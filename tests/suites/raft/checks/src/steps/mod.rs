@@ -7,6 +7,7 @@ mod calls;
 mod cluster;
 mod edited_requests;
 mod expectations;
+pub(crate) mod old_snapshot_reply;
 pub(crate) mod part_2a;
 pub(crate) mod part_2b;
 pub(crate) mod part_2c;

@@ -22,6 +22,10 @@ const THREE: Setup = Setup::reliable(3).volatile();
 const HEARTBEATS_MAX: u32 = 30;
 /// The maximum delay of a request on an unreliable network.
 const TRAVEL_MAX: Duration = Duration::from_millis(27);
+/// How long a server may take to adopt the higher term in a reply.
+const ADOPTION_TIME: Duration = Duration::from_millis(50);
+/// How long a candidate may take to become the leader once it has received a majority of the votes.
+const VICTORY_TIME: Duration = Duration::from_millis(200);
 
 pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2A, 1, "step_timeouts_2a", Setup::empty(), constants)
@@ -95,7 +99,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("becomes leader with a majority of the votes")
         .situation(
             "S0 times out first and asks for votes. Its calls to S2 never return. Every AppendEntries is lost. Then \
-             S2 asks for votes, although the others have already voted.",
+             S2 asks for votes, although the others have already voted. Finally, any server may win.",
         )
         .hints(&[
             "How many votes does a candidate need in a three-server cluster, and whose vote does it start with?",
@@ -393,6 +397,26 @@ fn leads(lab: &Lab) {
     // S2 has missed the election, so both of its peers deny its first request.
     cluster.favor(S2);
     cluster.run_for(timeouts(1));
+    wins_in_time(&cluster);
+}
+
+/// Waits for the next leader, with all clocks at their normal speed, and checks how soon after a peer's vote it leads.
+fn wins_in_time(cluster: &Cluster<'_>) {
+    cluster.favor_nobody();
+    let latest = cluster.connected().into_iter().map(|server| cluster.term(server)).max().unwrap_or_default();
+    let next_leader = || cluster.lab.connected_leaders().into_iter().find(|(term, _)| *term > latest);
+    let Some((term, leader)) = cluster.wait(timeouts(10), next_leader) else { return };
+    let is_vote = |call: &Call| call.term == term && call.is_accepted() && call.replies[0].term == term;
+    if let Some(vote) = cluster.calls(votes(leader, ANY)).into_iter().find(is_vote) {
+        check_reaction_time(cluster, &vote, VICTORY_TIME, "become the leader");
+    }
+}
+
+/// Checks that the reply to `call` was sent at most `limit` ago. Its receiver has only just reacted, as `deed` says.
+fn check_reaction_time(cluster: &Cluster<'_>, call: &Call, limit: Duration, deed: &str) {
+    let taken = labsim::elapsed() - call.replies[0].sent_at;
+    let what = format!("S{} to {deed} within {limit:?} of this reply, but it took about {taken:.0?}", call.route.from);
+    cluster.check_call(ReplyHandler, call, taken <= limit + heartbeats(0), &what);
 }
 
 fn needs_majority(lab: &Lab) {
@@ -574,6 +598,10 @@ fn steps_down(lab: &Lab) {
     let what = format!("the old leader, S{old}, to step down when a reply has a higher term");
     cluster.expect(&what, Reaction(appends(old, ANY)), || (!cluster.leads(old)).then_some(()));
     let stepped_down = labsim::elapsed();
+    let is_news = |call: &Call| call.sent_at > reconnected && call.has_returned && call.is_outdated();
+    if let Some(call) = cluster.calls(appends(old, ANY)).into_iter().find(is_news) {
+        check_reaction_time(&cluster, &call, ADOPTION_TIME, "step down");
+    }
     let since = stepped_down + heartbeats(0);
     let what = format!("S{old} to start an election, since it has stepped down and receives no heartbeats");
     cluster.expect(&what, Request(votes(old, ANY)), || cluster.last_request(old).filter(|at| *at > since));

@@ -9,8 +9,9 @@ use super::awaited::Awaited::{Answer, Reaction, Request, Snapshot};
 use super::awaited::Side::{Receiver, Sender};
 use super::calls::{ANY, Call, Fate, appends, snapshots, votes};
 use super::cluster::{Cluster, Offer, S0, S1, S2, heartbeats, timeouts};
+use super::old_snapshot_reply;
 use super::part_2b::repeat_request;
-use crate::part_2d::{SNAPSHOT_EVERY, STATE_BYTES_MAX};
+use crate::part_2d::{SNAPSHOT_EVERY, STATE_BYTES_MAX, repeat_snapshots};
 use grading::harness::{Lab, TIME_LIMIT};
 use grading::student::student;
 use grading::suites::PART_2D;
@@ -50,6 +51,17 @@ pub(crate) const STEPS: &[HandoutStep] = &[
              entry?",
             "The entries that a snapshot covers are committed, so they match the leader's. Skip them and handle the \
              rest of the request as usual.",
+        ]),
+    step(PART_2D, 1, "step_same_snapshot_2d", THREE.volatile(), same_snapshot)
+        .shows("ignores an index that its snapshot already covers")
+        .situation(
+            "The services take snapshots at index 19. Then the step calls `snapshot` on each server with that index \
+             again, and with an earlier one.",
+        )
+        .hints(&[
+            "A service may call `snapshot` twice without applying a command in between. Where in your log is the entry \
+             at that index after the first call?",
+            "Before you change anything, return if `index` is at or below the last index that your snapshot covers.",
         ]),
     step(PART_2D, 2, "step_saves_snapshot_2d", THREE.volatile(), saves_snapshot)
         .shows("saves its snapshot and keeps the log short")
@@ -123,6 +135,18 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "Everything in your own snapshot is committed, so after a restart, set the commit index to that \
              snapshot's last index.",
         ]),
+    step(PART_2D, 4, "step_old_snapshot_reply_2d", THREE, old_snapshot_reply::step)
+        .shows("ignores a reply to an InstallSnapshot from an earlier term")
+        .situation(
+            "The leader sends its snapshot to a follower that was cut off. The request arrives only after the leader \
+             has been deposed and reelected, so the follower rejects it. Until then, all other snapshots are lost.",
+        )
+        .hints(&[
+            "The reply has no `success` field, and its term equals the leader's. How can the leader tell that the \
+             follower has rejected the snapshot?",
+            "When the call returns, compare the request's term with your current term. Checking your role or the \
+             reply's term is not enough.",
+        ]),
 ];
 
 /// Submits commands to the leader, S0, until its log reaches `index`, and returns the last one. Always submits at least
@@ -177,7 +201,8 @@ fn drops_entries(lab: &Lab) {
 fn before_snapshot(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
     repeat_request(&cluster, || drop(fill(&cluster, SHORT_LOG + 2)));
-    fill(&cluster, SHORT_LOG + 4);
+    // Leave only two entries until the next snapshot, because some leaders send only a few without a reply.
+    fill(&cluster, SHORT_LOG + SNAPSHOT_EVERY - 2);
 
     // S0 takes no snapshot for now, so it can resend entries that S1 has already discarded.
     let route = appends(S0, S1);
@@ -190,6 +215,13 @@ fn before_snapshot(lab: &Lab) {
     cluster.set(route, Fate::Arrives);
     cluster.applies(&[S1], &new);
     fill(&cluster, new.id.index + 1);
+}
+
+fn same_snapshot(lab: &Lab) {
+    let cluster = Cluster::start(lab, &[]);
+    fill(&cluster, SHORT_LOG);
+    repeat_snapshots(lab, SHORT_LOG);
+    fill(&cluster, SHORT_LOG + 2);
 }
 
 fn saves_snapshot(lab: &Lab) {

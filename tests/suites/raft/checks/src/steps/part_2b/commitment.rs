@@ -122,17 +122,20 @@ fn heartbeat_before_conflict(cluster: &Cluster<'_>) {
         let committed = cluster.offer(S1);
         cluster.applies(&[S1], &committed);
 
-        // S1's first request names an entry from before its election, which S0 has too.
-        let Some(prev) = cluster.calls(route).first().map(|call| call.entry) else { return };
         let EntryId { term, index } = committed.id;
-        note!("step", "the step sets `leader_commit` to {index} in each {route} whose `prev` is entry {}", prev.index);
+        note!("step", "the step sets `leader_commit` to {index} in each {route} whose `prev` is from an earlier term");
         // The watchers judge a reply by the `prev` that was sent, so that must stay as it is.
         let edit = move |heartbeat: &mut AppendEntriesArgs| {
-            if (heartbeat.term, heartbeat.prev) == (term, prev) {
+            if heartbeat.term == term && heartbeat.prev.term < term {
                 heartbeat.leader_commit = index;
             }
         };
-        with_edited_heartbeats(cluster, route, edit, || cluster.run_for(heartbeats(3)));
+        // S1 may start with a `prev` that S0 lacks, such as its own no-op. The rejections make it back up.
+        let since = labsim::elapsed();
+        with_edited_heartbeats(cluster, route, Fate::AcceptanceLost, edit, || {
+            cluster.wait(heartbeats(8), || cluster.find(route, |call| call.sent_at >= since && call.is_accepted()));
+            cluster.run_for(heartbeats(2));
+        });
     });
 
     cluster.set(appends(ANY, ANY), Fate::Arrives);
