@@ -99,7 +99,7 @@ impl RaftGroup {
         self.check_soft_limit(excess, 0, EXCESS);
         let is_disturbed = self.is_disturbed();
         if !is_disturbed {
-            let leaders = self.shared.coverage.lock().leaders();
+            let leaders = self.shared.watchers.lock().leaders();
             self.check_soft_limit_with(leaders, LEADERS, measurement_labels::LEADERS, || {
                 let lost = if self.is_reliable() { 0 } else { LOST_HEARTBEATS };
                 let silence = student().heartbeat_interval().saturating_mul(lost + 1);

@@ -97,11 +97,6 @@ impl Coverage {
         self.seen.insert(goal);
     }
 
-    /// How many terms had a leader.
-    pub fn leaders(&self) -> u64 {
-        self.won.len() as u64
-    }
-
     /// All goals that were reached.
     pub fn seen(&self) -> &BTreeSet<Goal> {
         &self.seen

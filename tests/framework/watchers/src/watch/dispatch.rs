@@ -129,6 +129,11 @@ impl Watchers {
         self.model.entries_max().saturating_sub(self.batch_entries)
     }
 
+    /// Returns the number of terms that have had a leader.
+    pub fn leaders(&self) -> u64 {
+        self.watchers.as_ref().map_or(0, |watchers| watchers.election_safety.leaders())
+    }
+
     /// Returns the number of committed commands, and the largest number of snapshots taken by any one server's service.
     pub fn commands_and_snapshots(&self) -> (u64, u64) {
         let snapshots = self.model.servers().map(|(_, server)| server.snapshots_made).max();

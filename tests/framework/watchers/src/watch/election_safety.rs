@@ -44,6 +44,11 @@ impl Watcher for ElectionSafety {
 }
 
 impl ElectionSafety {
+    /// Returns the number of terms in which a view or a message has shown a leader.
+    pub(super) fn leaders(&self) -> u64 {
+        self.winners.len() as u64
+    }
+
     fn leads(&mut self, moment: Duration, server: ServerId, term: Term, is_sent: bool) -> Result<(), Finding> {
         let winner = self.winners.entry(term).or_insert(Winner { server, since: moment, has_sent: false });
         if winner.server == server {
