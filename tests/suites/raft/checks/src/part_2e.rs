@@ -8,7 +8,7 @@ use raft_config::Configuration;
 
 use grading::harness::{ELECTION_TIME, Lab, Retry};
 use grading::suites::{FIRST_MEMBERS, LabTest, PART_2E, Setup, test};
-use grading::watch::Goal;
+use grading::watch::{Goal, servers_of};
 use testbed::check::{Code, Finding};
 
 const FIRST: [usize; 3] = FIRST_MEMBERS;
@@ -66,6 +66,7 @@ fn tempt(lab: &Lab) {
 }
 
 /// 2E. Shows that added servers get the whole log, count toward the majority, and are still members after a crash.
+/// Then the leader must reject configurations that do not start a change from these five servers.
 fn add_servers(lab: &Lab) {
     begin(lab);
     agree(lab, 3);
@@ -77,6 +78,19 @@ fn add_servers(lab: &Lab) {
     agree(lab, 3);
     lab.restart_all();
     agree(lab, 5);
+
+    let leader = lab.check_one_leader();
+    let voters = servers_of(0..5);
+    let new = servers_of(0..4);
+    for invalid in [
+        Configuration::CatchingUp { old: servers_of(FIRST), new: new.clone() },
+        Configuration::Joint { old: voters, new: new.clone() },
+        Configuration::Stable(new),
+    ] {
+        lab.expect(lab.start(leader, invalid.to_command()).is_none(), "Membership.4", || {
+            format!("S{leader} accepted {invalid} in `start`, but a change must begin with `CatchingUp` from all five voters")
+        });
+    }
 }
 
 /// 2E. Shows that new servers do not count toward a majority while they catch up. A leader that reaches only them

@@ -13,7 +13,7 @@ pub(super) fn edited_folders(edits: &[Edit]) -> BTreeSet<&str> {
 }
 
 /// If `folder` holds an alternative solution, returns the source folder of the reference solution that it replaces.
-pub(super) fn replaced_by(folder: &str) -> Option<&'static str> {
+pub(crate) fn replaced_by(folder: &str) -> Option<&'static str> {
     let parent = Path::new(folder).parent().filter(|parent| parent.ends_with("solutions"))?;
     let mut listed = grading::suites::course().labs.iter().flat_map(|lab| &lab.solutions);
     listed.find(|solution| Path::new(&solution.folder).starts_with(parent)).map(|solution| &*solution.replaces)

@@ -29,7 +29,7 @@ mod story_claims;
 pub mod switch;
 mod test_yield;
 
-pub(crate) use self::alternative_solutions::substitute;
+pub(crate) use self::alternative_solutions::{replaced_by, substitute};
 pub use self::bug::{Bug, add_edits, load, load_alternative, load_hard};
 pub use self::bug_set::BugSet;
 pub use self::detection_trial::{Block, Detection, block_seeds, first_finding, run_block};

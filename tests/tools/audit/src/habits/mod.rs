@@ -13,6 +13,7 @@
 mod expected_grades;
 mod grade;
 mod habit;
+mod promise;
 mod sample_programs;
 mod staged_skeleton;
 mod step_bug;
@@ -20,6 +21,7 @@ mod step_bug;
 pub use self::expected_grades::Case;
 pub use self::grade::{Grade, Grader, Report};
 pub use self::habit::{Effect, Expectation, Habit, load};
+pub use self::promise::Promise;
 pub use self::sample_programs::{Program, programs};
 pub use self::staged_skeleton::StagedSkeleton;
 pub use self::step_bug::{Detection, StepBug};

@@ -28,6 +28,10 @@
 //! | `Final variants` | Switches for valid designs that are tested against the steps only in the finished program |
 //! | `Graded` | The graded tests that the finished program must pass, written as arguments to `lab run` |
 //!
+//! The `Mistakes` folder may also contain `handouts.txt`, which lists the [promises](Promise) of the handouts, and
+//! `handouts.edit`, with the bugs that only the handouts mention. If those bugs edit an alternative solution, this file
+//! can add the final variants to that solution too.
+//!
 //! The `handout_stages` tests check these requirements for each lab that has such a file.
 
 use std::fs;
@@ -38,8 +42,8 @@ use course_config::layout::HABITS;
 use grading::suites::course;
 use starter::Files;
 
-use super::{Program, StepBug};
-use crate::catalog::{Edit, header_parser, make_edits};
+use super::{Program, Promise, StepBug};
+use crate::catalog::{Edit, header_parser, make_edits, replaced_by};
 
 /// A lab's skeleton, with edits that implement its tasks and edits that add the bugs that its steps mention.
 #[derive(Clone, Debug)]
@@ -53,8 +57,10 @@ pub struct StagedSkeleton {
     pub final_variants: Vec<String>,
     /// The graded tests that the finished program must pass.
     pub graded: Vec<String>,
-    /// The bugs that the steps mention, in the order in which their edits are applied.
+    /// The bugs that the steps and the handouts mention, in the order in which their edits are applied.
     pub bugs: Vec<StepBug>,
+    /// What the handouts promise or require. It is empty if the lab has no such inventory.
+    pub promises: Vec<Promise>,
     edits: Vec<Edit>,
 }
 
@@ -75,9 +81,13 @@ impl StagedSkeleton {
 
         let mut bugs = Vec::new();
         for part in program.parts {
-            let path = format!("{folder}/{part}.edit");
-            let text = fs::read_to_string(workspace.join(&path)).map_err(|error| format!("{path}: {error}"))?;
-            bugs.extend(StepBug::parse_all(&text).map_err(|error| format!("{path}: {error}"))?);
+            bugs.extend(read(workspace, &format!("{folder}/{part}.edit"), StepBug::parse_all)?);
+        }
+        let mut promises = Vec::new();
+        let inventory = format!("{folder}/handouts.txt");
+        if workspace.join(&inventory).exists() {
+            promises = read(workspace, &inventory, Promise::parse_all)?;
+            bugs.extend(read(workspace, &format!("{folder}/handouts.edit"), StepBug::parse_all)?);
         }
         Ok(Self {
             program,
@@ -85,6 +95,7 @@ impl StagedSkeleton {
             final_variants: words(&final_variants),
             graded: words(&graded),
             bugs,
+            promises,
             edits: Edit::parse(text, 1)?,
         })
     }
@@ -106,18 +117,52 @@ impl StagedSkeleton {
         tasks
     }
 
-    /// Adds the code for all tasks and bugs to the skeleton in `files`, and then replaces the solution with the result.
+    /// Returns the programs in which the bug called `name` is planted: the skeleton, or some of the lab's solutions.
+    pub fn programs_with(&self, name: &str) -> Vec<Program> {
+        let edits = self.bugs.iter().filter(|bug| bug.name == name).flat_map(|bug| &bug.edits);
+        let mut programs = Vec::new();
+        for program in edits.map(|edit| self.program_of(edit)) {
+            if !programs.contains(&program) {
+                programs.push(program);
+            }
+        }
+        programs
+    }
+
+    fn program_of(&self, edit: &Edit) -> Program {
+        match edit.file.rsplit_once('/') {
+            Some((folder, _)) if replaced_by(folder) == Some(self.program.replaces) => {
+                let folder: &str = folder.to_owned().leak();
+                Program { name: folder.rsplit('/').next().unwrap_or(folder), folder, ..self.program }
+            }
+            Some((folder, _)) if folder == self.program.replaces => {
+                Program { name: "reference", folder: self.program.replaces, ..self.program }
+            }
+            _ => self.program,
+        }
+    }
+
+    /// Adds the code for all tasks and bugs to `program` in `files`, and then replaces the reference solution with the
+    /// result. `program` is the skeleton or a solution.
     ///
     /// # Errors
     ///
     /// If an edit does not apply.
-    pub fn stand_in(&self, files: &mut Files) -> Result<(), String> {
-        make_edits(files, &self.edits)?;
+    pub fn stand_in(&self, program: Program, files: &mut Files) -> Result<(), String> {
+        let own =
+            |edits: &[Edit]| Vec::from_iter(edits.iter().filter(|edit| self.program_of(edit) == program).cloned());
+        make_edits(files, &own(&self.edits))?;
         for bug in &self.bugs {
-            make_edits(files, &bug.edits).map_err(|error| format!("cannot apply {}: {error}", bug.name))?;
+            make_edits(files, &own(&bug.edits)).map_err(|error| format!("cannot apply {}: {error}", bug.name))?;
         }
-        self.program.stand_in(files, &[])
+        program.stand_in(files, &[])
     }
+}
+
+/// Reads and parses the file at `path` in the workspace. An error names the file.
+fn read<T>(workspace: &Path, path: &str, parse: fn(&str) -> Result<T, String>) -> Result<T, String> {
+    let text = fs::read_to_string(workspace.join(path)).map_err(|error| error.to_string());
+    text.and_then(|text| parse(&text)).map_err(|error| format!("{path}: {error}"))
 }
 
 /// Returns the skeleton of the crate in which students implement `parts`.

@@ -6,10 +6,11 @@
 
 mod bugs;
 mod marks;
+mod promises;
 mod survivors;
 
 use course::catalog::ScratchCopy;
-use course::habits::{Grade, Grader, StagedSkeleton};
+use course::habits::{Grade, Grader, Program, StagedSkeleton};
 use tests::run::SeedRange;
 use tests::suites::HandoutStep;
 
@@ -40,11 +41,27 @@ fn chosen_skeletons() -> Vec<StagedSkeleton> {
     skeletons
 }
 
+/// Returns the skeleton, followed by the alternative solutions that its bugs edit.
+fn edited_programs(skeleton: &StagedSkeleton) -> Vec<Program> {
+    let mut programs = vec![skeleton.program];
+    for program in skeleton.bugs.iter().flat_map(|bug| skeleton.programs_with(&bug.name)) {
+        if !programs.contains(&program) {
+            programs.push(program);
+        }
+    }
+    programs
+}
+
 /// Builds the edited skeleton in the scratch copy, unless it is up to date, and calls `test` with its grader.
 fn with_grader<T>(skeleton: &StagedSkeleton, test: impl FnOnce(&Grader) -> T) -> T {
+    with_grader_of(skeleton, skeleton.program, test)
+}
+
+/// Like [`with_grader`], for the skeleton or one of the alternative solutions that its bugs edit.
+fn with_grader_of<T>(skeleton: &StagedSkeleton, program: Program, test: impl FnOnce(&Grader) -> T) -> T {
     let _turn = TURN.lock();
     let copy = ScratchCopy::open(root()).unwrap();
-    let built = copy.build_changed(|files| skeleton.stand_in(files));
+    let built = copy.build_changed(|files| skeleton.stand_in(program, files));
     test(&Grader { lab: built.unwrap_or_else(|error| panic!("{error}")), root: copy.root(), workers: 2 })
 }
 
@@ -140,7 +157,9 @@ fn a_report_is_about_the_first_failing_step_even_if_later_steps_panic() {
 #[test]
 fn the_stages_and_bugs_fit_their_skeletons() {
     for skeleton in skeletons() {
-        let mut files = starter::collect(root(), [skeleton.program.folder, "tests/src"]).unwrap();
-        skeleton.stand_in(&mut files).unwrap_or_else(|error| panic!("{}: {error}", skeleton.program.name));
+        for program in edited_programs(&skeleton) {
+            let mut files = starter::collect(root(), [program.folder, "tests/src"]).unwrap();
+            skeleton.stand_in(program, &mut files).unwrap_or_else(|error| panic!("{}: {error}", program.name));
+        }
     }
 }

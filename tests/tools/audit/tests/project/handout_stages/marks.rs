@@ -7,7 +7,7 @@ use std::process::Command;
 use course::catalog::is_in_faulty_function;
 use course::habits::{Detection, Grader, StagedSkeleton, StepBug};
 
-use super::bugs::step_of;
+use super::bugs::{bugs_of_steps, step_of};
 use super::{chosen_skeletons, with_grader};
 
 const MARKED_PERCENT_MIN: usize = 85;
@@ -27,7 +27,7 @@ enum Mark {
 fn most_missed_expectations_mark_the_edited_function() {
     let mut marks = Vec::new();
     for skeleton in chosen_skeletons().iter().filter(|skeleton| ["raft", "kvraft"].contains(&skeleton.program.name)) {
-        let bugs = skeleton.bugs.iter().filter(|bug| bug.detection == Detection::Failure);
+        let bugs = bugs_of_steps(skeleton).filter(|bug| bug.detection == Detection::Failure);
         with_grader(skeleton, |grader| marks.extend(bugs.filter_map(|bug| mark_of(skeleton, grader, bug))));
     }
     let marked = marks.iter().filter(|mark| **mark != Mark::Missing).count();
@@ -48,7 +48,7 @@ fn mark_of(skeleton: &StagedSkeleton, grader: &Grader, bug: &StepBug) -> Option<
 
     let mut lab = Command::new(&grader.lab);
     lab.current_dir(&grader.root).env("RAFTLAB_HABITS", switches.join(","));
-    let output = lab.args(["run", &bug.step, "--seed", "0", "--no-shrink"]).output().unwrap();
+    let output = lab.args(["run", &bug.test, "--seed", "0", "--no-shrink"]).output().unwrap();
     let output = String::from_utf8(output.stdout).unwrap();
     let report = &output[output.find("error[expectation-missed]")?..];
 
@@ -61,6 +61,6 @@ fn mark_of(skeleton: &StagedSkeleton, grader: &Grader, bug: &StepBug) -> Option<
         }
         Some(_) => Mark::Elsewhere,
     };
-    println!("== {} in {}: {mark:?}\n{report}", bug.name, bug.step);
+    println!("== {} in {}: {mark:?}\n{report}", bug.name, bug.test);
     Some(mark)
 }
