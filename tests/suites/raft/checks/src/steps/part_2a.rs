@@ -10,7 +10,7 @@ use super::awaited::Side::{Receiver, ReplyHandler, Sender};
 use super::calls::{ANY, Call, Fate, Reply, appends, votes};
 use super::cluster::{Cluster, S0, S1, S2, S3, TIMEOUT_MAX, heartbeats, timeouts};
 use super::expectations::check;
-use grading::harness::Lab;
+use grading::harness::{Lab, TIME_LIMIT};
 use grading::student::student;
 use grading::suites::PART_2A;
 use grading::suites::{HandoutStep, Setup, step};
@@ -403,6 +403,8 @@ fn leads(lab: &Lab) {
 /// Waits for the next leader, with all clocks at their normal speed, and checks how soon after a peer's vote it leads.
 fn wins_in_time(cluster: &Cluster<'_>) {
     cluster.favor_nobody();
+    // Heartbeats belong to a later task, so the next leader must not be warned of missing ones.
+    cluster.connected().into_iter().for_each(|server| cluster.lab.allow_delays(server, TIME_LIMIT));
     let latest = cluster.connected().into_iter().map(|server| cluster.term(server)).max().unwrap_or_default();
     let next_leader = || cluster.lab.connected_leaders().into_iter().find(|(term, _)| *term > latest);
     let Some((term, leader)) = cluster.wait(timeouts(10), next_leader) else { return };
