@@ -128,7 +128,7 @@ fn snapshot_all_crash(lab: &Lab) {
 
 /// 2D. Shows that a snapshot survives when all servers crash and restart twice in a row. Saving new entries between the
 /// crashes must not erase it, and neither must calls of `snapshot` with an index that it covers. Finally, a follower is
-/// cut off, and an InstallSnapshot reaches it only after the leader has been reelected. The follower must still catch up.
+/// cut off, and an InstallSnapshot reaches it only after the leader has been reelected. It must still catch up.
 fn snapshot_init(lab: &Lab) {
     lab.one(lab.any_command(), 3, Retry::Yes);
     // Commit enough commands to trigger a snapshot.

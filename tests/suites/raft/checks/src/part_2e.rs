@@ -88,7 +88,7 @@ fn add_servers(lab: &Lab) {
         Configuration::Stable(new),
     ] {
         lab.expect(lab.start(leader, invalid.to_command()).is_none(), "Membership.4", || {
-            format!("S{leader} accepted {invalid} in `start`, but a change must begin with `CatchingUp` from all five voters")
+            format!("S{leader} accepted {invalid}, but a change must begin with `CatchingUp` from all five voters")
         });
     }
 }
