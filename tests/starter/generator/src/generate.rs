@@ -92,7 +92,11 @@ impl Starter {
         let pieces = starter.pieces.clone();
         starter.edit("README.md", |text| markdown_docs::fill(text, &parts, &labs, &subjects, &pieces))?;
         page_index::fit_index(&mut starter.files);
-        markdown_docs::remove_links(&mut starter.files, &Vec::from_iter(&starter.absent_folders));
+        let left_out = Vec::from_iter(course.starter.left_out.iter().map(PathBuf::from));
+        markdown_docs::remove_links(
+            &mut starter.files,
+            &Vec::from_iter(starter.absent_folders.iter().chain(&left_out)),
+        );
         manifest_trimming::for_students(&mut starter.files, &parts)?;
         student_manifests::adapt(&mut starter.files, &course, &parts)?;
         manifest_trimming::add_aliases(&mut starter.files, &parts)?;
