@@ -185,8 +185,8 @@
 //! [`thread_local!`] instead. A crate that stores references in std's thread-locals, such as scoped-tls, is unsound if
 //! a thread switch occurs inside one of its scopes.
 //!
-//! See `docs/inside.md` for how labsim works, `docs/failures.md` for the kinds of failure, and `docs/debugger.md` for
-//! how to use a debugger.
+//! See `docs/failures.md` for the kinds of failure, and `docs/debugger.md` for how to use a debugger. In the Raftlab
+//! repository, `docs/inside.md` explains how labsim works.
 //!
 //! Boundary: this crate deals with threads, time and machines. It knows nothing about messages or Raft.
 

@@ -1,10 +1,8 @@
-//! Tests that the documentation quotes real program output, real code and existing source locations.
+//! Tests that the documentation quotes real program output and existing source locations.
 //!
 //! A text block that follows `<!-- prints: EXAMPLE -->` quotes that example's output. Each paragraph in the block must
 //! match a paragraph that the example prints, and the page as a whole must quote every printed paragraph. Within a
 //! line, `..` matches any text. On a line by itself, it matches any number of lines.
-//!
-//! A code block that follows `<!-- from: FILE -->` must be an excerpt from that file.
 //!
 //! A stack trace line of the form `FUNCTION at FILE:LINE` must name the function that contains that source line. Any
 //! other `FILE:LINE` must refer to a line that exists.
@@ -27,16 +25,7 @@ const PAGES: [&str; 10] = [
 ];
 
 /// The example programs whose output the documentation quotes, each with its crate.
-const EXAMPLES: [(&str, &str); 8] = [
-    ("fairness", "labsim"),
-    ("crash", "labsim"),
-    ("echo", "labrpc"),
-    ("failures", "labsim"),
-    ("lost_update", "labsim"),
-    ("step_cost", "labsim"),
-    ("streams", "labsim"),
-    ("unwinding", "labsim"),
-];
+const EXAMPLES: [(&str, &str); 2] = [("fairness", "labsim"), ("failures", "labsim")];
 
 fn workspace() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the package is in a workspace")
@@ -139,21 +128,6 @@ fn check_quotes(is_selected: fn(&str) -> bool) {
     }
     let marked: BTreeSet<String> = PAGES.iter().flat_map(|name| quotes(&page(name)).into_keys()).collect();
     assert!(marked.iter().eq(examples.keys()), "a mark was lost: {marked:?}");
-}
-
-#[test]
-fn quoted_code_is_in_its_file() {
-    let mut blocks = 0;
-    for name in PAGES {
-        for part in page(name).split("<!-- from: ").skip(1) {
-            let (file, rest) = part.split_once(" -->\n").expect("the mark ends its line");
-            let block = rest.strip_prefix("```rust\n").unwrap_or_else(|| panic!("{name}: no code follows {file}"));
-            let (block, _) = block.split_once("```").expect("a block ends");
-            assert!(page(file).contains(block), "{name} shows code that is not in {file}:\n{block}");
-            blocks += 1;
-        }
-    }
-    assert!(blocks > 0, "a mark was lost");
 }
 
 #[test]

@@ -23,7 +23,6 @@ const ELSEWHERE: &[&str] = &[
     "labs/demo/checks/src/cluster.rs",
     "labs/demo/checks/src/lib.rs",
     "labs/demo/src/lib.rs",
-    "labsim/examples/mine.rs",
     "my.scenario",
     "raft/a",
     "raft/runs",
@@ -106,6 +105,9 @@ fn the_index_of_the_repository_and_of_a_starter_lists_each_page() {
     for parts in ["", "tk"] {
         let starter = starter(parts);
         assert_eq!(unlisted(starter.files()), [Path::new(INDEX)], "{parts}");
-        assert!(text(&starter, "README.md").contains(INDEX) && !text(&starter, INDEX).contains("## Teach"), "{parts}");
+        assert!(
+            text(&starter, "README.md").contains(INDEX) && !text(&starter, INDEX).contains("## For instructors"),
+            "{parts}"
+        );
     }
 }

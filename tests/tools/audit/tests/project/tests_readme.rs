@@ -1,6 +1,6 @@
 //! Tests that the code, output and harness methods that `tests/README.md` shows match the real ones.
 //!
-//! A code block after `<!-- is: FILE -->` must match consecutive lines of that file in this folder. A block after
+//! A code block after `<!-- is: FILE -->` must match that file in this folder. A block after
 //! `<!-- prints: COMMAND -->` must match the command's entire output. Every method listed in a table must exist in the
 //! harness.
 
@@ -32,18 +32,14 @@ pub(crate) fn blocks<'a>(page: &'a str, mark: &str) -> Vec<(&'a str, &'a str)> {
 
 #[test]
 fn the_code_of_the_page_is_compiled_and_run() {
-    let page = text("README.md");
+    let page = text("README.md") + &text("../labs/rsm/README.md");
     let shown = blocks(&page, "is");
     for (file, block) in &shown {
         let source = text(Path::new("tools/audit/tests/project").join(file));
-        assert!(source.contains(&format!("{block}\n")), "{file} has no such lines:\n{block}");
+        assert_eq!(format!("{block}\n"), source, "the example must be all of {file}");
     }
     let rust = page.matches("```rust\n").count();
-    assert_eq!((shown.len(), rust), (4, 4), "a block of code has no mark, or a mark was lost");
-    for (file, block) in &shown[..3] {
-        let source = text(Path::new("tools/audit/tests/project").join(file));
-        assert_eq!(format!("{block}\n"), source, "the example must be a complete file");
-    }
+    assert_eq!((shown.len(), rust), (3, 3), "a block of code has no mark, or a mark was lost");
 }
 
 #[test]
