@@ -114,6 +114,17 @@ fn links_lead_somewhere() {
     }
 }
 
+#[test]
+fn the_manual_is_short() {
+    for (whose, files, limit) in [("the repository", &repository(), 85_000), ("a starter", starter("").files(), 55_000)]
+    {
+        let mut pages = pages_in(files);
+        pages.remove(Path::new("CHANGELOG.md"));
+        let words: usize = pages.values().map(|page| page.split_whitespace().count()).sum();
+        assert!(words <= limit, "the pages of {whose} have {words} words; shorten them to {limit}");
+    }
+}
+
 /// For every part that adds a function, the skeleton has a `not implemented yet` panic that names the part's handout.
 #[test]
 fn the_skeletons_name_the_page_of_each_part() {
