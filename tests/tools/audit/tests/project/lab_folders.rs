@@ -171,10 +171,12 @@ fn explain_knows_the_codes_and_rules_that_a_lab_registers() {
 fn each_built_in_code_and_rule_is_on_one_page() {
     let page = super::project_file("tests/docs/rules.md");
     for code in Code::ALL {
-        let cells = Vec::from_iter(code.cells_on_page());
-        assert_eq!(cells, [code.rule().map_or("", Rule::id), code.reason()], "{code}");
-        let section = page.split("\n### Class: ").find(|section| section.contains(&format!("| `{code}` |")));
-        assert_eq!(section.and_then(|section| section.lines().next()), Some(code.class().name()), "{code}");
+        let mut cells = Vec::from_iter(code.cells_on_page());
+        // The common page gives the class in a heading, and a lab's page gives it in a column.
+        if let Some(section) = page.split("\n### Class: ").find(|section| section.contains(&format!("| `{code}` |"))) {
+            cells.insert(1, section.lines().next().unwrap());
+        }
+        assert_eq!(cells, [code.rule().map_or("", Rule::id), code.class().name(), code.reason()], "{code}");
     }
     for rule in Rule::ALL {
         assert_eq!(RuleId::all().filter(|other| other.as_str() == rule.id()).count(), 1, "{rule}");

@@ -108,7 +108,7 @@ impl Code {
         &TABLE[self as usize]
     }
 
-    /// Returns the cells of this code's table row on the rules page: its rule and reason.
+    /// Returns the cells of this code's table row on its rules page. The last one is its reason.
     #[doc(hidden)]
     pub fn cells_on_page(self) -> impl Iterator<Item = &'static str> {
         let begin = format!("| `{}` |", self.name());
