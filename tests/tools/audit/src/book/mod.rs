@@ -65,7 +65,13 @@ impl Edition {
     /// If a file cannot be read.
     pub fn for_instructors(sources: &Sources, root: &Path) -> Result<Self, String> {
         let copied = sources.course()?.starter.copied;
-        let names = copied.iter().map(String::as_str).chain(["README.md", ".ci", ".devcontainer", ".github"]);
+        let names = copied.iter().map(String::as_str).chain([
+            "README.md",
+            starter::CHANGELOG,
+            ".ci",
+            ".devcontainer",
+            ".github",
+        ]);
         let mut files = collect(root, names.filter(|name| root.join(name).exists()))?;
         let template = PathBuf::from("tests/starter/templates/README.md");
         files.remove(&template);

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use course_config::Course;
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd, TextMergeStream};
-use starter::{Files, collect, is_page, linked_file};
+use starter::{CHANGELOG, Files, collect, is_page, linked_file};
 use tests::suites::{PARTS, Registry};
 
 use super::lab_command::{lab, stdout};
@@ -105,7 +105,9 @@ fn check_links(files: &Files, whose: &str, outlines: &mut Outlines) {
 #[test]
 fn links_lead_somewhere() {
     let outlines = &mut Outlines::default();
-    check_links(&repository(), "the repository", outlines);
+    let mut files = repository();
+    files.extend(collect(root(), [CHANGELOG]).unwrap());
+    check_links(&files, "the repository", outlines);
     let usual = ["", "1a", "1a,1b,3a", "2a", "2a,2b", "2a,2b,2c,2d,2e,3a", "2a,2b,2c,2d,3a,3b", "3a,3b", "3a"];
     for parts in usual.into_iter().chain(["4a,4b,4c", "2a,2b,2c,2d,4a", ALL_PARTS]) {
         let starter = starter(parts);
@@ -119,7 +121,7 @@ fn the_manual_is_short() {
     for (whose, files, limit) in [("the repository", &repository(), 85_000), ("a starter", starter("").files(), 55_000)]
     {
         let mut pages = pages_in(files);
-        pages.remove(Path::new("CHANGELOG.md"));
+        pages.remove(Path::new(CHANGELOG));
         let words: usize = pages.values().map(|page| page.split_whitespace().count()).sum();
         assert!(words <= limit, "the pages of {whose} have {words} words; shorten them to {limit}");
     }
