@@ -116,7 +116,7 @@ pub mod story {
 
 pub(crate) mod suites {
     #[doc(hidden)]
-    pub use grading::suites::{Scoring, Weights, demands_thrift};
+    pub use grading::suites::Weights;
 }
 
 pub(crate) mod watch {

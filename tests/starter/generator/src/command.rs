@@ -104,6 +104,12 @@ impl StarterArguments {
             eprintln!("warning: {spoiler}");
         }
         update.apply()?;
+        if update.changes_scoring {
+            eprintln!(
+                "warning: scores may fall, because this workspace followed an earlier handout and is now graded by \
+                 the current rules"
+            );
+        }
         let begin = update.added_parts.first().map(|first| {
             let names = Vec::from_iter(update.added_parts.iter().map(|part| part.name.to_uppercase()));
             format!("Added {}. Start with {}\n", with_and(&names), first.page)

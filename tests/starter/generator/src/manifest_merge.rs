@@ -56,14 +56,6 @@ pub(crate) fn merged(
         sorted.sort_by_key(name_of);
         *packages = listed(sorted);
     }
-    // Keep the original handout version, so that an update does not change the student's requirements.
-    let path = ["workspace", "metadata", "raftlab"];
-    if path.iter().try_fold(merged.as_item(), |item, key| item.get(key)).is_some() {
-        let raftlab = &mut merged["workspace"]["metadata"]["raftlab"];
-        // If the old manifest has no `handout` key, assigning the default (empty) item removes the new one.
-        let handout = path.iter().chain(&["handout"]).try_fold(older.as_item(), |item, key| item.get(key));
-        raftlab["handout"] = handout.cloned().unwrap_or_default();
-    }
     // Keep the old text if the merge has only reordered lines within tables.
     let (merged, older) = (merged.to_string(), older.to_string());
     Ok(if lines_by_table(&merged) == lines_by_table(&older) { older } else { merged })

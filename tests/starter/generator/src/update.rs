@@ -34,6 +34,9 @@ const REGISTRY_FILE: &str = "tests/framework/grading/src/suites/mod.rs";
 /// Where the release's changelog goes if the student has a file of that name.
 const CHANGELOG_ASIDE: &str = "tests/CHANGELOG.md";
 
+/// The `handout` key of a workspace that is already graded by the current rules.
+const HANDOUT: i64 = 4;
+
 /// The changes that bring a student's workspace up to the current release.
 #[derive(Debug)]
 pub(crate) struct Update {
@@ -47,6 +50,8 @@ pub(crate) struct Update {
     pub(crate) added_pieces: Vec<SolutionPiece>,
     /// The path of the release's changelog in the workspace.
     pub(crate) changelog: &'static str,
+    /// True if the workspace was graded by the more lenient rules of an earlier handout.
+    pub(crate) changes_scoring: bool,
     /// Everything that the student has to do before the update can be applied.
     pub(crate) obstacles: Vec<String>,
 }
@@ -139,8 +144,10 @@ impl Update {
         {
             written.insert(changelog.into(), newer.clone());
         }
+        let changes_scoring = Metadata::read(folder)?.handout < Some(HANDOUT);
         let folder = folder.to_owned();
-        let mut update = Self { folder, written, removed, added_parts, added_pieces, changelog, obstacles };
+        let mut update =
+            Self { folder, written, removed, added_parts, added_pieces, changelog, changes_scoring, obstacles };
         update.obstacles.extend(update.check_git().err());
         Ok(update)
     }

@@ -17,7 +17,7 @@ pub fn workspace_around(folder: &Path) -> Option<PathBuf> {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Metadata {
-    /// The version of the handout that the student received. `None` means the first version.
+    /// The version of the handout that the student received. Only an update reads it, to tell whether scores may fall.
     pub handout: Option<i64>,
     /// The lab parts assigned to the student, such as `2a`. `None` means all parts of the course.
     pub parts: Option<Vec<String>>,

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use grading::check::{Finding, Kind, ResourceUsage, RuleId, Violation};
 use grading::harness::Watching;
-use grading::suites::{LabTest, Registry, Scoring, Weights};
+use grading::suites::{LabTest, Registry};
 use grading::watch::Strictness::Lenient;
 use grading::watch::{Goal, Strictness};
 use labsim::ThreadStack;
@@ -578,12 +578,7 @@ pub fn run_line(result: &RunResult) -> String {
 }
 
 pub fn summary_line(card: &Card, registry: &Registry, source_digest: Option<&str>) -> String {
-    report::sweep_summary(card, card.total().wall, registry, lenient_scoring(), Lenient, source_digest, None)
-}
-
-/// Returns the workspace's scoring rules, or the default weights if their configuration cannot be read.
-fn lenient_scoring() -> Scoring {
-    Scoring::of_workspace().unwrap_or(Scoring::ByHarm(Weights::default()))
+    report::sweep_summary(card, card.total().wall, registry, Lenient, source_digest, None)
 }
 
 #[doc(hidden)]
@@ -597,7 +592,7 @@ impl Card {
     }
 
     pub fn render(&self, registry: &Registry, wall: Duration) -> String {
-        self.long(registry, lenient_scoring(), wall)
+        self.long(registry, wall)
     }
 }
 

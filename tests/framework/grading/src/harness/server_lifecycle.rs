@@ -45,13 +45,6 @@ impl RaftGroup {
     /// Calls `kill` on all running servers at the end of a test, and warns of each thread that does not end. After
     /// this, a panic on any node is ignored.
     pub fn kill_all(&self) {
-        self.kill_all_and_check(true);
-    }
-
-    /// Like [`kill_all`](Self::kill_all). If `is_required` is false, because the handout does not require threads to
-    /// exit, a leftover thread produces only a remark with no penalty.
-    #[doc(hidden)]
-    pub fn kill_all_and_check(&self, is_required: bool) {
         let begun = labsim::elapsed();
         self.note_fault(format!("{:.3}s all servers are killed, so their threads should exit", begun.as_secs_f64()));
         self.shared.watchers.lock().all_killed();
@@ -65,12 +58,6 @@ impl RaftGroup {
         for server in (0..self.count()).filter(|server| self.is_up(*server)) {
             let is_key_value = matches!(self.shared.service, Service::KeyValue { .. });
             for thread in threads::of_program(self.node(server).id(), is_key_value) {
-                if !is_required {
-                    self.warn(format!(
-                        "a thread is still blocked after `kill`, which does not affect your score: {thread}"
-                    ));
-                    continue;
-                }
                 let finding = Finding::of(Code::ThreadLeftAfterKill, server_id(server), labsim::elapsed()).since(begun);
                 let finding = finding.place(Some(thread.place)).detail(format!(" {} s later", LAST_CALL.as_secs()));
                 let owner = if is_key_value { "KvServer" } else { "Raft" };

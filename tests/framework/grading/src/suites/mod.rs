@@ -14,7 +14,6 @@ mod linked_lab;
 mod parts_and_points;
 mod passage;
 mod run_limits;
-mod scoring;
 mod single_scenario;
 mod swarm;
 
@@ -30,9 +29,6 @@ use self::parts_and_points::workspace;
 pub use self::parts_and_points::{check_course, course, points_digest};
 pub use self::passage::Passage;
 pub use self::run_limits::RunLimits;
-#[doc(hidden)]
-pub use self::scoring::demands_service_shutdown;
-pub use self::scoring::{Scoring, demands_thrift};
 use crate::harness::Lab;
 pub use crate::harness::{Service, Setup};
 use crate::watch::Goal;

@@ -17,9 +17,6 @@ use super::{HandoutStep, LabTest, LinkedLab, Part, compiled_tests};
 /// The course configuration of this workspace, with the lab parts and tests that it selects.
 pub(super) struct Workspace {
     pub(super) course: Course,
-    /// The version of the course handout that this workspace was created from. `None` if the version is unspecified, or
-    /// if the working directory is outside a workspace.
-    pub(super) handout: Option<i64>,
     pub(super) parts: Vec<Part>,
     /// The tests of the selected lab parts, with their points.
     pub(super) tests: Vec<LabTest>,
@@ -33,11 +30,10 @@ pub(super) fn workspace() -> &'static Workspace {
     static WORKSPACE: LazyLock<Workspace> = LazyLock::new(|| {
         let around = workspace_around(&std::env::current_dir().unwrap_or_default());
         let built_in = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
-        let workspace = Workspace::read(&around.clone().unwrap_or_else(built_in)).unwrap_or_else(|error| {
+        Workspace::read(&around.unwrap_or_else(built_in)).unwrap_or_else(|error| {
             let course = Course::default();
-            Workspace { error: Some(error), ..Workspace::with_parts(&course, course.parts.iter(), None) }
-        });
-        Workspace { handout: around.and(workspace.handout), ..workspace }
+            Workspace { error: Some(error), ..Workspace::with_parts(&course, course.parts.iter()) }
+        })
     });
     &WORKSPACE
 }
@@ -137,14 +133,13 @@ pub(super) fn is_written(name: &str) -> bool {
 
 /// Returns the points of a test of the lab part `listed`.
 ///
-/// From handout version 3 on, a swarm test that the course does not list takes half of the adversary's points, rounded
-/// down. In earlier versions a swarm test is worth nothing, and any points listed for it go to the adversary test.
-fn points_of(test: &LabTest, listed: &course_config::Part, handout: Option<i64>) -> u32 {
+/// A swarm test that the course does not list takes half of the adversary's points, rounded down.
+fn points_of(test: &LabTest, listed: &course_config::Part) -> u32 {
     let [adversary, swarm] = ["adversary", "swarm"].map(|kind| format!("{kind}_{}", listed.name));
     let get = |name: &str| listed.tests.get(name).copied().map(u32::from);
     let both = get(&adversary).unwrap_or(0) + get(&swarm).unwrap_or(0);
     let has_swarm = compiled_tests().any(|test| test.name == swarm);
-    let of_swarm = if has_swarm && handout >= Some(3) { get(&swarm).unwrap_or(both / 2) } else { 0 };
+    let of_swarm = if has_swarm { get(&swarm).unwrap_or(both / 2) } else { 0 };
     match test.name {
         name if name == swarm => of_swarm,
         name if name == adversary => both - of_swarm,
@@ -169,27 +164,23 @@ impl Workspace {
             in_manifest(format!("the crates for part {name} are missing from this workspace; {advice} {name}"))
         });
         let error = lacking.or_else(|| course.parts.iter().find_map(|part| check_names(root, &course, part).err()));
-        Ok(Self { root: root.to_owned(), error, ..Self::with_parts(&course, chosen.into_iter(), metadata.handout) })
+        Ok(Self { root: root.to_owned(), error, ..Self::with_parts(&course, chosen.into_iter()) })
     }
 
-    fn with_parts<'a>(
-        course: &Course,
-        chosen: impl Iterator<Item = &'a course_config::Part>,
-        handout: Option<i64>,
-    ) -> Self {
+    fn with_parts<'a>(course: &Course, chosen: impl Iterator<Item = &'a course_config::Part>) -> Self {
         let (mut parts, mut tests, mut steps) = (Vec::new(), Vec::new(), Vec::new());
         for listed in chosen {
             let part = Part { name: listed.name.clone().leak(), title: listed.title.clone().leak() };
             parts.push(part);
             tests.extend(compiled_tests().filter(|test| test.part.name == part.name).map(|test| LabTest {
                 part,
-                points: points_of(test, listed, handout),
+                points: points_of(test, listed),
                 ..*test
             }));
             let of_part = compiled_steps().filter(|step| step.test.part.name == part.name);
             steps.extend(of_part.map(|step| HandoutStep { test: LabTest { part, ..step.test }, ..*step }));
         }
-        Self { course: course.clone(), handout, parts, tests, steps, root: PathBuf::new(), error: None }
+        Self { course: course.clone(), parts, tests, steps, root: PathBuf::new(), error: None }
     }
 }
 
@@ -297,16 +288,15 @@ mod tests {
     }
 
     #[test]
-    fn the_swarm_has_half_of_the_adversarys_points_from_handout_3_on() {
-        let points = |handout, listed: Option<u16>| {
+    fn the_swarm_has_half_of_the_adversarys_points_unless_it_is_listed() {
+        let points = |listed: Option<u16>| {
             let mut part = Course::default().parts.swap_remove(0);
             part.tests = [("adversary_2a".to_owned(), 7)].into();
             part.tests.extend(listed.map(|points| ("swarm_2a".to_owned(), points)));
             let test = |name| compiled_tests().find(|test| test.name == name).expect("it is compiled");
-            ["adversary_2a", "swarm_2a"].map(|name| points_of(test(name), &part, handout))
+            ["adversary_2a", "swarm_2a"].map(|name| points_of(test(name), &part))
         };
-        assert_eq!([None, Some(2), Some(3)].map(|handout| points(handout, None)), [[7, 0], [7, 0], [4, 3]]);
-        assert_eq!([Some(2), Some(3)].map(|handout| points(handout, Some(5))), [[12, 0], [7, 5]]);
+        assert_eq!([None, Some(5)].map(points), [[4, 3], [7, 5]]);
     }
 
     #[test]

@@ -68,7 +68,7 @@ fn an_optional_part_stands_apart_from_the_total_and_runs_once_it_is_written() {
     let seeds = "version = 1\nseeds = { default = 1, adversary = 1 }\n";
     let raft = &COURSE[COURSE.find("[[part]]").unwrap()..COURSE.rfind("[[part]]").unwrap()];
     write(COURSE_FILE, format!("{seeds}{warm_up}tests = {{ adversary_1b = 4 }}\n{raft}"));
-    write("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3\nparts = [\"1b\", \"2a\"]");
+    write("Cargo.toml", "[workspace.metadata.raftlab]\nparts = [\"1b\", \"2a\"]");
     fs::create_dir_all(own_workspace().join("own/src")).expect("there is room");
     let summary = |words: &str| {
         let runs = lab(&format!("run {words} --json")).1;

@@ -4,10 +4,9 @@
 use course::cli_testing::{Cli, Finished};
 use serde_json::{Value, json};
 
-/// Returns the sample course's `lab`, in a workspace with this `handout` version and a small harm search budget.
-fn cli_of_handout(handout: u32) -> Cli {
+/// Returns the sample course's `lab`, in a workspace with a small harm search budget.
+fn cli() -> Cli {
     let cli = Cli::new(env!("CARGO_BIN_EXE_other-labs"), env!("CARGO_TARGET_TMPDIR"));
-    cli.write("Cargo.toml", format!("[workspace.metadata.raftlab]\nhandout = {handout}\n"));
     cli.write("tests/course.toml", "[points]\nharm_search_steps = 300_000\n");
     cli
 }
@@ -23,7 +22,7 @@ fn parts(finished: &Finished) -> Value {
 
 #[test]
 fn a_broken_rule_costs_its_share_and_only_the_part_with_harm_is_halved() {
-    let cli = cli_of_handout(3);
+    let cli = cli();
     let graded =
         cli.run("run 2a 2b --seeds 2 --no-shrink").exits(12).warns(&["2a: a safety rule was violated; searching"]);
     let text = words(&graded);
@@ -50,7 +49,7 @@ fn a_broken_rule_costs_its_share_and_only_the_part_with_harm_is_halved() {
 
 #[test]
 fn harm_in_a_run_that_continues_needs_no_search() {
-    let lines = cli_of_handout(3).run("run 2b --seeds 4 --json").exits(12).json();
+    let lines = cli().run("run 2b --seeds 4 --json").exits(12).json();
     assert_eq!((&lines[0]["code"], &lines[0]["continuation"]["passed"]), (&json!("term-forgotten"), &json!(true)));
     assert_eq!(
         (&lines[3]["code"], &lines[3]["continuation"]["harm"]),
@@ -63,7 +62,7 @@ fn harm_in_a_run_that_continues_needs_no_search() {
 #[test]
 #[ignore = "takes several seconds"]
 fn a_search_that_is_cut_short_leaves_a_provisional_card_whose_command_settles_it() {
-    let cli = cli_of_handout(3);
+    let cli = cli();
     for (sweep, steps) in [(1, 0), (2, 20_000)] {
         let short = cli.run(&format!("run 2a --seeds 2 --no-shrink --search-steps {steps}")).exits(12);
         let command = format!("provisional score; to search for harm, run: cargo lab run --resume={sweep}");
@@ -77,7 +76,7 @@ fn a_search_that_is_cut_short_leaves_a_provisional_card_whose_command_settles_it
 #[test]
 #[ignore = "takes several seconds"]
 fn joined_shards_are_provisional_until_they_are_searched_and_then_agree_with_one_sweep() {
-    let cli = cli_of_handout(3);
+    let cli = cli();
     for shard in [1, 2] {
         let printed = cli.run(&format!("run 2a 2b --seeds 2 --shard {shard}/2 --json")).exits(12).stdout;
         cli.write(&format!("{shard}.json"), printed);
@@ -94,7 +93,10 @@ fn joined_shards_are_provisional_until_they_are_searched_and_then_agree_with_one
 }
 
 #[test]
-fn an_earlier_handout_counts_only_the_failing_runs() {
-    let lines = cli_of_handout(2).run("run 2a --seeds 2 --json").exits(12).json();
-    assert_eq!((&lines[0]["continuation"], &lines[2]["points"]), (&Value::Null, &json!(0.0)));
+fn the_handout_key_does_not_change_a_score() {
+    let cli = cli();
+    for key in ["", "handout = 2", "handout = 4"] {
+        cli.write("Cargo.toml", format!("[workspace.metadata.raftlab]\n{key}\n"));
+        assert_eq!(parts(&cli.run("run 2b --seeds 4 --json").exits(12))[0]["points"], 10.0, "{key}");
+    }
 }

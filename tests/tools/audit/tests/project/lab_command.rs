@@ -106,7 +106,6 @@ fn help_is_no_error() {
 fn the_list_has_every_test_with_its_points() {
     let line = |test: &tests::suites::LabTest| json!({"part": test.part.name, "test": test.name, "title": test.title, "points": test.points});
     let lab = solution();
-    lab.write("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3\n");
     starter::write_over(&course_files(), &lab.folder).unwrap();
     assert_eq!(lab.run("list --json").json(), Vec::from_iter(tests::suites::all().map(line)));
 }

@@ -62,6 +62,24 @@ fn a_sweep_record_keeps_its_results() {
     assert_eq!(json!([summary["runs"], summary["passed"]]), json!([2, 2]));
 }
 
+/// Sweeps under handouts 1 and 2 did not continue a run after a violation, so they cannot show whether it causes harm.
+#[test]
+fn a_stored_violation_without_a_continuation_is_provisional_and_not_capped() {
+    let lab = other_labs();
+    let stored = include_str!("../records/sweep-of-handout-2.ndjson");
+    // With these passes, a cap would lower the score.
+    let passed = include_str!("../records/sweep-3.ndjson").lines().nth(2).unwrap().replace("reelection", "harmless");
+    let passes = String::from_iter((2..8).map(|seed| passed.replace(r#""1""#, &format!(r#""{seed}""#)) + "\n"));
+    lab.write("sweep.ndjson", stored.to_owned() + &passes);
+
+    let summary = lab.run("report sweep.ndjson --json").exits(12).json().remove(0);
+    assert_eq!(json!([summary["points"], summary["of"], summary["provisional"]]), json!([15.0, 20, true]));
+    let part = &summary["parts"][0];
+    assert_eq!(json!([part["safety_violation"], part["limited"]]), json!([true, false]));
+    assert_eq!(part["settled_by"], "cargo lab run 2a");
+    lab.run("report sweep.ndjson").prints(&["2a: provisional score"]);
+}
+
 /// The bugs and habits whose versions in dbbad082 and 71551890 quote code that has since changed.
 const QUOTING_CHANGED_CODE: [&str; 2] = ["151-prompt-reply-of-an-earlier-term", "px-weak-handlers"];
 

@@ -126,7 +126,7 @@ mod eb12d98 {
         }
         tests::suites {
             LabTest PARTS PART_2A PART_2B PART_2C PART_2D PART_2E PART_3A PART_3B Part Registry all
-            demands_thrift find
+            find
         }
         tests::watch {
             Applies Applying Asked Campaigns Commit Committed Coverage ElectionSafety Face Goal
@@ -191,8 +191,8 @@ mod dbbad082 {
         }
         grading::suites {
             HandoutStep LabTest PART_1A PART_1B PART_2A PART_2B PART_2C PART_2D PART_2E PART_3A
-            PART_3B Part Passage Registry RunLimits Scoring Service Setup Weights all check_course
-            course demands_thrift find handout_steps points_digest step test workspace_around
+            PART_3B Part Passage Registry RunLimits Service Setup Weights all check_course
+            course find handout_steps points_digest step test workspace_around
         }
         grading::topology { GroupLayout Topology }
         grading::watch {

@@ -168,7 +168,6 @@ fn a_scenario_and_a_history_survive_mail_and_word_processors() {
 #[test]
 fn a_typographic_character_that_breaks_a_toml_file_is_named() {
     let lab = solution();
-    lab.write("Cargo.toml", "workspace.metadata.raftlab.handout = 4");
     for (line, cause) in
         [("\u{a0}\u{a0}'raft',", "a no-break space"), ("\u{201c}raft\u{201d},", "a curly quotation mark")]
     {

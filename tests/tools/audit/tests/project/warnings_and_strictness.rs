@@ -11,13 +11,6 @@ use super::root;
 
 const WARNED: &str = "across_sleep_locks";
 
-/// Creates an empty workspace whose `Cargo.toml` says that the student has version `handout` of the lab instructions.
-fn workspace(handout: u32) -> Cli {
-    let cli = hostile();
-    cli.write("Cargo.toml", format!("[workspace.metadata.raftlab]\nhandout = {handout}\n"));
-    cli
-}
-
 /// Returns the arguments of the `cargo lab` command that a report suggests at its end.
 fn last_command(report: &str) -> &str {
     report.trim_end().rsplit_once("cargo lab ").unwrap().1
@@ -29,7 +22,7 @@ fn summary(cli: &Cli, words: &str) -> Value {
 
 #[test]
 fn a_warning_passes_and_its_command_gives_a_report_that_repeats() {
-    let cli = workspace(3);
+    let cli = hostile();
     let parts =
         ["0.1 points lost for warnings about LockHeld", "thread::sleep(", "^^^", "= why: ", "in 3 runs of", "= page: "];
     let warned = cli.run(&format!("run {WARNED} --seeds 3")).exits(0).prints(&parts).stdout;
@@ -46,7 +39,7 @@ fn a_warning_passes_and_its_command_gives_a_report_that_repeats() {
 #[test]
 #[ignore = "takes several seconds"]
 fn each_command_takes_the_strictness_and_no_file_looks_fixed() {
-    let cli = workspace(3);
+    let cli = hostile();
     let run = format!("{WARNED} --seed 0");
     cli.run(&format!("replay {run}")).exits(0).prints(&["warning[wait-under-lock]", "passed "]);
     cli.run(&format!("replay {run} --strict --ndjson strict.ndjson")).exits(13).prints(&["error[wait-under-lock]"]);
@@ -68,7 +61,7 @@ fn interrupt(cli: &Cli, sweep: u32) {
 
 #[test]
 fn a_resumed_sweep_keeps_its_strictness() {
-    let cli = workspace(3);
+    let cli = hostile();
     cli.run(&format!("run {WARNED} --seeds 3 --strict")).exits(13);
     interrupt(&cli, 1);
     cli.run("run --resume").exits(13).prints(&["0/3", "error[wait-under-lock]"]);
@@ -77,7 +70,7 @@ fn a_resumed_sweep_keeps_its_strictness() {
 #[test]
 #[ignore = "takes several seconds"]
 fn a_sweep_keeps_its_strictness_and_its_warnings_when_it_is_resumed_or_joined() {
-    let cli = workspace(3);
+    let cli = hostile();
     cli.run(&format!("run {WARNED} innocent_last --seeds 1")).exits(0);
     interrupt(&cli, 1);
     cli.run("run --resume").exits(0).prints(&["1.9/2", "warning[wait-under-lock]", "= story: "]);
@@ -89,11 +82,9 @@ fn a_sweep_keeps_its_strictness_and_its_warnings_when_it_is_resumed_or_joined() 
 }
 
 #[test]
-fn the_handout_and_the_weights_decide_the_points() {
+fn the_weights_decide_the_points() {
     let sweep = format!("run {WARNED} --seeds 2");
-    assert_eq!(summary(&workspace(2), &sweep)["points"], 1.0);
-
-    let (cli, course) = (workspace(3), "tests/course.toml");
+    let (cli, course) = (hostile(), "tests/course.toml");
     assert_eq!(summary(&cli, &sweep)["points"], 0.9, "a workspace may lack the file");
     cli.write(course, "[points]\nwarning_percent = 30\nwarnings_max_percent = 40\n");
     let part = &summary(&cli, &sweep)["parts"][0];
@@ -105,7 +96,7 @@ fn the_handout_and_the_weights_decide_the_points() {
 
 #[test]
 fn a_failure_comes_before_its_warnings_and_names_them_as_possible_causes() {
-    let cli = workspace(3);
+    let cli = hostile();
     let text = cli
         .run(&format!("run lost_wake_up_locks {WARNED} --seeds 2"))
         .exits(16)

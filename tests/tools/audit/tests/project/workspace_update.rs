@@ -93,7 +93,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     assert!(workspace.read("raft/Cargo.toml").contains("itertools = \"0.14\" # for windows\n"));
     let manifest = workspace.read("Cargo.toml");
     assert!(
-        manifest.contains("\"mine\"") && !manifest.contains("handout") && !manifest.contains("tiny_http"),
+        manifest.contains("\"mine\"") && manifest.contains("handout = 4") && !manifest.contains("tiny_http"),
         "{manifest}"
     );
     assert!(manifest.contains(r#"parts = ["2a", "2b"]"#), "{manifest}");
@@ -113,13 +113,26 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     assert_eq!(workspace.git(&["status", "--short"]), "");
 }
 
-/// `lab starter --update` leaves an older student workspace on its original handout version. It also adds the files and
-/// manifest entries with which `cargo test` in `raft` or `kvraft` runs the lab tests.
+#[test]
+fn an_update_from_an_earlier_handout_says_that_scores_may_fall() {
+    let workspace = Workspace::new();
+    for (key, may_fall) in [("handout = 3\n", true), ("", true), ("handout = 4\n", false)] {
+        workspace.replace("Cargo.toml", "handout = 4\n", key);
+        workspace.remove("Makefile");
+        workspace.commit();
+        let output = workspace.update().output().expect("it starts");
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(stderr(&output).contains("scores may fall"), may_fall, "{key}: {output:?}");
+        assert!(workspace.read("Cargo.toml").contains("\nhandout = 4\n"));
+        workspace.commit();
+    }
+}
+
+/// An update adds the files and manifest entries with which `cargo test` in `raft` or `kvraft` runs the lab tests.
 #[test]
 #[ignore = "takes more than a second"]
-fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
+fn an_older_workspace_gets_the_lab_tests_in_its_crates() {
     let workspace = Workspace::new();
-    workspace.replace("Cargo.toml", "handout = 4", "handout = 2");
     workspace.replace("Cargo.toml", r#"["tests/labs", "tests/labs/start"]"#, r#"["tests/labs"]"#);
     let added = [
         "tests/labs/tests/bridge.rs",
@@ -136,7 +149,6 @@ fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
     workspace.commit();
 
     succeeds(&mut workspace.update());
-    assert!(workspace.read("Cargo.toml").contains("handout = 2\n"), "{}", workspace.read("Cargo.toml"));
     assert!(added.iter().all(|file| workspace.has(file)));
     assert!(workspace.read("Cargo.toml").contains(r#"default-members = ["tests/labs", "tests/labs/start"]"#));
     for manifest in ["raft/Cargo.toml", "kvraft/Cargo.toml"].map(|file| workspace.read(file)) {

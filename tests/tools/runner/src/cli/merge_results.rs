@@ -13,7 +13,7 @@ use super::{exit_code, print, processors};
 use crate::report::{Card, Style, sweep_summary};
 use crate::run::sources::quoted_path;
 use crate::run::{Setting, note_signals};
-use grading::suites::{Registry, Scoring};
+use grading::suites::{Registry, check_course};
 
 /// Combine the saved results of several `cargo lab run` commands into one report card.
 #[derive(Args)]
@@ -36,7 +36,7 @@ pub(super) struct ReportCommand {
 
 impl ReportCommand {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
-        let scoring = Scoring::of_workspace()?;
+        check_course()?;
         let mut results = SweepResults::default();
         let (mut plan, mut shards) = (RunSet::default(), ShardList::default());
         let mut gaps = Vec::new();
@@ -88,15 +88,15 @@ impl ReportCommand {
         results.card.settled_by = Some(format!("cargo lab report {files} --search-harm"));
         let are_shards_whole = shards.check();
         if self.search_harm && are_shards_whole.is_ok() {
-            self.search(&mut results.card, &file, registry, scoring)?;
+            self.search(&mut results.card, &file, registry)?;
         }
         print(&if self.json {
             let sources = file.sources.as_deref();
-            sweep_summary(&results.card, results.wall, registry, scoring, file.strictness, sources, None) + "\n"
+            sweep_summary(&results.card, results.wall, registry, file.strictness, sources, None) + "\n"
         } else if self.verbose {
-            results.card.long(registry, scoring, results.wall)
+            results.card.long(registry, results.wall)
         } else {
-            results.card.short(registry, scoring, results.wall) + &results.bugs.render(None, Style::for_stdout(false))
+            results.card.short(registry, results.wall) + &results.bugs.render(None, Style::for_stdout(false))
         });
         are_shards_whole?;
         if !gaps.is_empty() && results.card.worst().is_none() {
@@ -108,7 +108,7 @@ impl ReportCommand {
     }
 
     /// Runs the harm searches that are missing from `card`. `file` is the first of the card's results files.
-    fn search(&self, card: &mut Card, file: &SweepFile, registry: &Registry, scoring: Scoring) -> Result<(), String> {
+    fn search(&self, card: &mut Card, file: &SweepFile, registry: &Registry) -> Result<(), String> {
         if card.due_searches(registry).is_empty() {
             return Ok(());
         }
@@ -120,6 +120,6 @@ impl ReportCommand {
             );
         }
         let _ = note_signals(); // If this fails, Ctrl-C exits without printing the card.
-        search_parts(card, registry, scoring, &Setting::of(processors()), SearchLimits::default(), self.json, |_| {})
+        search_parts(card, registry, &Setting::of(processors()), SearchLimits::default(), self.json, |_| {})
     }
 }

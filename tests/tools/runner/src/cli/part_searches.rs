@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use grading::suites::{Registry, Scoring};
+use grading::suites::{Registry, course};
 
 use super::progress::Progress;
 use crate::report::Card;
@@ -26,13 +26,12 @@ pub(super) struct SearchLimits {
 pub(super) fn search_parts(
     card: &mut Card,
     registry: &Registry,
-    scoring: Scoring,
     setting: &Setting,
     limits: SearchLimits,
     is_quiet: bool,
     mut store: impl FnMut(&PartSearch),
 ) -> Result<(), String> {
-    let Scoring::ByHarm(weights) = scoring else { return Ok(()) };
+    let weights = course().weights;
     let budget = limits.operations.unwrap_or(weights.harm_search_steps);
     let is_too_short = budget < weights.harm_search_steps;
     let mut pool = Pool::new(setting);

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use course_config::Course;
 use grading::check::{CodeDefinition, Finding};
-use grading::suites::{LabTest, Registry, Scoring, check_course};
+use grading::suites::{LabTest, Registry, check_course};
 use grading::watch::Strictness;
 use guide::memory::{Grade, Memory, SkippedViolation};
 use guide::message::{Message, Obstacle, PartState, RunName, Standing};
@@ -69,13 +69,11 @@ impl Round {
         self.part.iter().filter(|_| self.reopen).for_each(|part| memory.reopen(part));
         let (pool, saved) =
             (Pool::new(&Setting::of(processors())), Saved::all().into_iter().collect::<Result<_, _>>()?);
-        let scoring = Scoring::of_workspace()?;
         let mut tests = Tests {
             registry,
             course,
             root,
             strictness,
-            scoring,
             saved,
             pool,
             grading: None,
@@ -120,7 +118,6 @@ struct Tests<'a> {
     course: Course,
     root: PathBuf,
     strictness: Strictness,
-    scoring: Scoring,
     /// The runs that the student has saved, which `cargo lab run` replays too.
     saved: Vec<Saved>,
     pool: Pool,
@@ -245,7 +242,7 @@ impl Tests<'_> {
             eprintln!("error: {fault}\nthis is a problem with the test framework or this machine; try again");
             std::process::exit(USAGE.into());
         }
-        let points = card.points(self.registry, self.scoring).first().map(report::PartPoints::score);
+        let points = card.points(self.registry).first().map(report::PartPoints::score);
         let grade = Grade { points: points.unwrap_or_default(), warnings: warnings.iter().map(warning_line).collect() };
         self.encountered_skips = encountered_skips;
         match last {

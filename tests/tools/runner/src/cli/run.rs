@@ -22,7 +22,7 @@ use crate::run::{
     HarmSearch, Limits, Mode, ScenarioFile, SeedRange, Setting, TestCase, logger, note_signals, parse_seed, path_in,
     sources,
 };
-use grading::suites::{self, Registry, Scoring};
+use grading::suites::{self, Registry};
 use grading::watch::Strictness;
 
 /// The default seeds for `--real`: only one, because a seed does not reproduce a run on OS threads.
@@ -148,7 +148,7 @@ impl RunCommand {
             replay.setting.shows_output = self.words.len() == 1;
             return run_files(&self.words, registry, self.strict, &replay);
         }
-        let scoring = Scoring::of_workspace()?;
+        suites::check_course()?;
         let mut saved = SavedResults::default();
         let mut sweep = if let Some(word) = &self.resume {
             self.rest(word, registry)?
@@ -179,7 +179,7 @@ impl RunCommand {
         };
         let deadline = self.limit_sweep_ms.map(|ms| Instant::now() + Duration::from_millis(ms.into()));
         sweep.results.fail_fast.deadline = deadline;
-        sweep.jobs.is_graded = matches!(scoring, Scoring::ByHarm(_));
+        sweep.jobs.is_graded = true;
         // On OS threads, clusters running in parallel would disturb each other's timers.
         let is_real = sweep.plan.mode == Mode::Real;
         let workers = self.jobs.map_or_else(|| if is_real { 1 } else { processors() }, usize::from);
@@ -190,7 +190,6 @@ impl RunCommand {
             debug: self.debug,
             shrinks: !self.no_shrink,
             style,
-            scoring,
             search: SearchLimits { operations: self.search_steps, deadline },
         };
         Ok(sweep.carry_out(registry, options, saved))

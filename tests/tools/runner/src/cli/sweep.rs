@@ -23,7 +23,7 @@ use crate::run::{Job, Jobs, Limits, Mode, Pool, Report, Setting, interrupted};
 use crate::units::micros;
 use crate::worker;
 use grading::check::Kind;
-use grading::suites::{Registry, Scoring};
+use grading::suites::Registry;
 
 /// For this long after a sweep starts, its progress bar stays at zero and no failure is announced.
 const BAR_AFTER: Duration = Duration::from_secs(1);
@@ -51,7 +51,6 @@ pub(super) struct SweepOptions {
     pub(super) debug: bool,
     pub(super) shrinks: bool,
     pub(super) style: Style,
-    pub(super) scoring: Scoring,
     pub(super) search: SearchLimits,
 }
 
@@ -103,7 +102,7 @@ impl Sweep {
     /// Executes the remaining runs of this sweep, prints the report card and the failures, and returns the exit code.
     /// `saved` has the results of the `.run` files that were replayed before, which are reported too.
     pub(super) fn carry_out(mut self, registry: &Registry, options: SweepOptions, mut saved: SavedResults) -> ExitCode {
-        let SweepOptions { json, style, scoring, .. } = options;
+        let SweepOptions { json, style, .. } = options;
         let all_runs = self.results.card.total().runs.saturating_add(self.jobs.len());
         let progress = if self.shows_output() { Progress::hidden() } else { Progress::new(all_runs, json) };
         saved.unreported.drain(..).for_each(|run| self.results.bugs.add(run));
@@ -129,14 +128,14 @@ impl Sweep {
         let SweepResults { card, bugs, wall, .. } = &mut self.results;
         if json {
             let SweepPlan { sources, strictness, shard, .. } = &self.plan;
-            print(&(report::sweep_summary(card, *wall, registry, scoring, *strictness, Some(sources), *shard) + "\n"));
+            print(&(report::sweep_summary(card, *wall, registry, *strictness, Some(sources), *shard) + "\n"));
         } else if is_short {
-            print(&(after.remarks.clone() + &card.short(registry, scoring, *wall)));
+            print(&(after.remarks.clone() + &card.short(registry, *wall)));
         } else {
             bugs.keep_warnings();
             let warnings = bugs.render(None, style);
             let warnings = warnings.strip_prefix('\n').map_or(String::new(), |warnings| format!("{warnings}\n"));
-            print(&(warnings + &after.dedup.repeat_counts() + &card.long(registry, scoring, *wall)));
+            print(&(warnings + &after.dedup.repeat_counts() + &card.long(registry, *wall)));
         }
         if !searches {
             eprint!("{}", saved.reminder());
@@ -250,7 +249,7 @@ impl Sweep {
     fn search(&mut self, registry: &Registry, options: SweepOptions) -> Result<(), String> {
         let setting = Setting { limits: options.limits, ..Setting::of(options.workers) };
         let store = |search: &_| add(&mut self.record, &sweep_record::search_line(search));
-        search_parts(&mut self.results.card, registry, options.scoring, &setting, options.search, options.json, store)
+        search_parts(&mut self.results.card, registry, &setting, options.search, options.json, store)
             .map_err(|fault| format!("{fault}\nthe search for harm was skipped"))
     }
 

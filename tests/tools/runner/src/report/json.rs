@@ -11,7 +11,7 @@ use super::points::{self, PartPoints};
 use crate::run::{PartSearch, sources, strictness};
 use crate::units::micros;
 use grading::check::Harm;
-use grading::suites::{LabTest, Registry, Scoring, points_digest};
+use grading::suites::{LabTest, Registry, points_digest};
 use grading::watch::Strictness;
 
 /// Identifies one shard of a larger sweep, so that `lab report` can detect missing shards.
@@ -122,12 +122,11 @@ pub(crate) fn sweep_summary(
     card: &Card,
     wall: Duration,
     registry: &Registry,
-    scoring: Scoring,
     strictness: Strictness,
     source_digest: Option<&str>,
     shard: Option<ShardLabel>,
 ) -> String {
-    let (total, parts) = (card.total(), card.points(registry, scoring));
+    let (total, parts) = (card.total(), card.points(registry));
     let earned = points::total(&parts);
     let lines = Vec::from_iter(parts.iter().map(|part| PartLine::of(part, card, registry)));
     line(&SummaryLine {

@@ -3,7 +3,7 @@
 //! Violating a Raft safety rule deducts a percentage of the part's points, and also caps the part's score if the
 //! violation is shown to cause harm. Violating another lab's safety rule always caps the score.
 
-use grading::check::{Class, Harm};
+use grading::check::{Class, Harm, Rule};
 use grading::watch::Strictness;
 
 use super::points::PartPoints;
@@ -21,6 +21,8 @@ pub(super) struct TestSafety {
     pub(super) kept_runs: u64,
     /// True if the part's score must be capped, because a run caused harm or violated another lab's safety rule.
     is_limited: bool,
+    /// True if a stored run has a violation but no continuation, so that only a new run can tell whether it is harmful.
+    lacks_continuation: bool,
     /// The lowest seed whose run caused harm, and the kind of harm.
     harm: Option<(u64, Harm)>,
 }
@@ -35,7 +37,10 @@ impl TestSafety {
                 self.is_limited |= continuation.limits_part;
                 continuation.harm
             }
-            // Results from earlier releases have no continuation either, so they keep their original penalty.
+            None if needs_continuation(run) => {
+                self.lacks_continuation = true;
+                None
+            }
             None => {
                 self.is_limited |= run.class() == Some(Class::Safety);
                 run.harm
@@ -47,6 +52,13 @@ impl TestSafety {
     }
 }
 
+/// Returns true if `run` ended with a safety violation that does not itself show whether the score must be capped. The
+/// oldest sweeps store no code, so none of their violations does.
+fn needs_continuation(run: &RunSummary) -> bool {
+    let is_of_raft = run.rule.as_deref().and_then(Rule::from_id).is_some_and(Rule::is_of_raft);
+    run.class() == Some(Class::Safety) && run.harm.is_none() && (is_of_raft || run.finding.code.is_none())
+}
+
 /// The safety violations and harm found by a lab part's runs and by its harm search.
 #[derive(Clone, Debug, Default)]
 pub(super) struct PartSafety {
@@ -54,6 +66,7 @@ pub(super) struct PartSafety {
     pub(super) first_violation: Option<Job>,
     pub(super) continued_runs: u64,
     pub(super) is_limited: bool,
+    pub(super) lacks_continuation: bool,
     /// The first harm that was found, and the command-line arguments that select the harmful run.
     pub(super) harm: Option<(Harm, String)>,
     pub(super) search: Option<PartSearch>,
@@ -66,6 +79,7 @@ impl PartSafety {
         self.first_violation = self.first_violation.or(test.first_seed.map(job));
         self.continued_runs += test.continued_runs;
         self.is_limited |= test.is_limited;
+        self.lacks_continuation |= test.lacks_continuation;
         if self.harm.is_none() {
             self.harm = test.harm.map(|(seed, harm)| (harm, job(seed).to_string()));
         }

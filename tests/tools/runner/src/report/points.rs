@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-use grading::suites::{Part, Scoring};
+use grading::suites::{Part, Weights};
 
 use super::part_safety::PartSafety;
 
@@ -74,32 +74,27 @@ impl PartPoints {
     }
 
     /// Computes a lab part's score, with the deductions for warnings and violations, and the cap for harm. `passed` is
-    /// the points for the seeds that passed, and `earned` is those points minus the penalty for wasted resources.
+    /// the points for the seeds that passed.
     pub(super) fn new(
         part: Part,
-        [passed, earned]: [Points; 2],
+        passed: Points,
         warned_rules: BTreeSet<String>,
         safety: &PartSafety,
-        scoring: Scoring,
+        weights: Weights,
     ) -> Self {
         let of = passed.of;
-        let mut after_warnings = earned.tenths;
+        // Compute in integer millionths, so that the score does not depend on floating-point rounding.
+        let share = |percent: f64| of * 10 * (percent * 10_000.0).round() as u64;
+        let percent = (weights.warning_percent * warned_rules.len() as f64).min(weights.warnings_max_percent);
+        let after_warnings = passed.tenths.saturating_sub(share(percent).div_ceil(1_000_000));
         let mut tenths = after_warnings;
-        let mut is_capped = false;
-        if let Scoring::ByHarm(weights) = scoring {
-            // Compute in integer millionths, so that the score does not depend on floating-point rounding.
-            let share = |percent: f64| of * 10 * (percent * 10_000.0).round() as u64;
-            let percent = (weights.warning_percent * warned_rules.len() as f64).min(weights.warnings_max_percent);
-            after_warnings = earned.tenths.saturating_sub(share(percent).div_ceil(1_000_000));
-            tenths = after_warnings;
-            if safety.first_violation.is_some() {
-                tenths = tenths.saturating_sub(share(weights.violations_percent).div_ceil(1_000_000));
-            }
-            if safety.is_limited {
-                let cap = share(weights.safety_cap_percent) / 1_000_000;
-                is_capped = tenths > cap;
-                tenths = tenths.min(cap);
-            }
+        if safety.first_violation.is_some() {
+            tenths = tenths.saturating_sub(share(weights.violations_percent).div_ceil(1_000_000));
+        }
+        let cap = share(weights.safety_cap_percent) / 1_000_000;
+        let is_capped = safety.is_limited && tenths > cap;
+        if is_capped {
+            tenths = cap;
         }
         let lost_to_safety = after_warnings - tenths;
         Self {
@@ -111,7 +106,7 @@ impl PartPoints {
             lost_to_violations: if safety.is_limited { 0 } else { lost_to_safety },
             lost_to_safety_cap: if safety.is_limited { lost_to_safety } else { 0 },
             warned_rules,
-            has_safety_violation: safety.is_limited || safety.first_violation.is_some(),
+            has_safety_violation: safety.is_limited || safety.lacks_continuation || safety.first_violation.is_some(),
             is_limited: safety.is_limited,
             is_capped,
         }
@@ -129,14 +124,14 @@ impl PartPoints {
 
 #[cfg(test)]
 mod tests {
-    use grading::suites::{PART_2A, Weights};
+    use grading::suites::PART_2A;
 
     use super::*;
 
-    fn part(tenths: u64, of: u64, rules: usize, is_unsafe: bool, scoring: Scoring) -> PartPoints {
+    fn part(tenths: u64, of: u64, rules: usize, is_unsafe: bool, weights: Weights) -> PartPoints {
         let rules = (0..rules).map(|rule| rule.to_string()).collect();
         let safety = PartSafety { is_limited: is_unsafe, ..PartSafety::default() };
-        PartPoints::new(PART_2A, [Points { tenths, of }; 2], rules, &safety, scoring)
+        PartPoints::new(PART_2A, Points { tenths, of }, rules, &safety, weights)
     }
 
     #[test]
@@ -144,8 +139,8 @@ mod tests {
         let first_violation = Some(crate::run::Run::sample("reelection_2a", 0, None).job);
         let earned = |tenths, is_limited| {
             let safety = PartSafety { first_violation, is_limited, ..PartSafety::default() };
-            let points = [Points { tenths, of: 20 }; 2];
-            PartPoints::new(PART_2A, points, BTreeSet::new(), &safety, Scoring::ByHarm(Weights::default())).tenths
+            let points = Points { tenths, of: 20 };
+            PartPoints::new(PART_2A, points, BTreeSet::new(), &safety, Weights::default()).tenths
         };
         assert_eq!([200, 110, 20].map(|tenths| earned(tenths, false)), [170, 80, 0]);
         assert_eq!([200, 110, 20].map(|tenths| earned(tenths, true)), [100, 80, 0]);
@@ -153,13 +148,12 @@ mod tests {
 
     #[test]
     fn a_part_is_capped_only_if_the_cap_lowers_its_score() {
-        let is_capped = |tenths| part(tenths, 30, 0, true, Scoring::ByHarm(Weights::default())).is_capped;
+        let is_capped = |tenths| part(tenths, 30, 0, true, Weights::default()).is_capped;
         assert_eq!([151, 150, 20].map(is_capped), [true, false, false]);
     }
 
     #[test]
     fn points_follow_the_harm() {
-        let scoring = Scoring::ByHarm(Weights::default());
         // Columns: tenths for passing seeds, maximum points, rules with warnings, whether capped, expected tenths.
         let rows = [
             (300, 30, 0, false, 300),
@@ -176,16 +170,9 @@ mod tests {
             (0, 0, 3, true, 0),
         ];
         for (tenths, of, rules, is_unsafe, earned) in rows {
-            let part = part(tenths, of, rules, is_unsafe, scoring);
+            let part = part(tenths, of, rules, is_unsafe, Weights::default());
             assert_eq!(part.tenths, earned, "{part:?}");
             assert_eq!(earned + part.lost_to_failures + part.lost_to_warnings + part.lost_to_safety_cap, of * 10);
-        }
-    }
-
-    #[test]
-    fn earlier_handouts_count_only_the_seeds() {
-        for scoring in [Scoring::FailuresOnly, Scoring::Thrift] {
-            assert_eq!(part(299, 30, 9, true, scoring).tenths, 299);
         }
     }
 
@@ -193,7 +180,7 @@ mod tests {
     fn the_weights_are_the_workspaces() {
         let mut weights = Weights::default();
         (weights.warning_percent, weights.safety_cap_percent) = (0.1, 25.0);
-        assert_eq!(part(1000, 100, 3, false, Scoring::ByHarm(weights)).tenths, 997);
-        assert_eq!(part(1000, 100, 0, true, Scoring::ByHarm(weights)).tenths, 250);
+        assert_eq!(part(1000, 100, 3, false, weights).tenths, 997);
+        assert_eq!(part(1000, 100, 0, true, weights).tenths, 250);
     }
 }

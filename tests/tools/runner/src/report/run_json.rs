@@ -115,8 +115,7 @@ pub struct RunSummary {
     /// The kind of harm, if the finding itself counts as harm.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) harm: Option<Harm>,
-    /// How the run ends when it continues after its violation. A safety violation without a continuation caps the
-    /// part's score.
+    /// How the run ends when it continues after its violation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) continuation: Option<Continuation>,
 }

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use course_config::{Metadata, workspace_around};
+use course_config::workspace_around;
 use grading::suites::course;
 use serde::{Deserialize, Serialize};
 use toml_edit::{DocumentMut, Item};
@@ -27,16 +27,12 @@ const INSTALLERS: [&str; 2] = ["set_logger", "set_boxed_logger"];
 /// `tracing` depends on `log` only to emit its events as log records. The grader adds it to every submission.
 const TRACING: &str = "tracing";
 
-/// The first handout version that tells students that the arguments of `log` macros are evaluated in every run.
-const HANDOUT_WITH_LOGGER: i64 = 3;
-
 static HAS_COMMAND_LINE: AtomicBool = AtomicBool::new(false);
 
 /// How a program uses the `log` crate.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Logging {
-    /// The program does not depend on `log`, or `Cargo.lock` cannot be read. This also applies if `RUST_LOG` is unset
-    /// and the program was written for an older handout, because evaluating its log arguments may be unsafe.
+    /// The program does not depend on `log`, or `Cargo.lock` cannot be read.
     Unused,
     /// The program may write records, and installs no logger.
     WithoutLogger,
@@ -55,14 +51,9 @@ pub(super) fn logging() -> Logging {
         of_parts.chain([Path::new("tests")]).chain(Some(running).filter(|it| it != &Path::new(""))),
     );
     let version = format!("{} {folders:?}", sources::build_id());
-    let expects_logger = || {
-        let handout = Metadata::read(&root).ok().and_then(|metadata| metadata.handout);
-        handout >= Some(HANDOUT_WITH_LOGGER) || super::variable("RUST_LOG").is_some()
-    };
     scan_cache::cached(&root, &format!("logger-{}", running.display()), &version, |inputs| {
         logging_in(inputs, &folders, running)
     })
-    .filter(|logging| *logging != Logging::WithoutLogger || expects_logger())
     .unwrap_or(Logging::Unused)
 }
 

@@ -7,7 +7,6 @@ use super::output_examples::TESTS;
 /// Creates a workspace whose Raft crate contains `source`, and depends on `log` and on the crates in `others`.
 pub(super) fn workspace(others: &str, source: &str) -> Cli {
     let cli = Cli::new(env!("CARGO_BIN_EXE_other-labs"), env!("CARGO_TARGET_TMPDIR")).with("RUST_LOG", "");
-    cli.write("Cargo.toml", "workspace.metadata.raftlab.handout = 3");
     cli.write("raft/Cargo.toml", "package.name = 'raft'");
     cli.write("raft/src/election/mod.rs", source);
     let packages = format!(
@@ -47,14 +46,6 @@ fn records_of_log_become_the_notes_that_rust_log_chooses() {
     cli.run("run logs_1a --seed 0").exits(13).prints(&["0.005 S0 WARN raft: is called"]);
     let mistaken = cli.with("RUST_LOG", "raft=loud").run("run logs_1a --seeds 2").warns(&["'loud'"]);
     assert!(!mistaken.stdout.contains("loud"), "{mistaken}");
-}
-
-#[test]
-fn the_records_of_an_earlier_handout_stay_off_until_rust_log_asks_for_them() {
-    let cli = workspace("", "");
-    cli.write("Cargo.toml", "workspace.metadata.raftlab.handout = 2");
-    let count = |filter: &str| notes(&cli.with("RUST_LOG", filter).run("replay logs_1a --seed 0").stdout).len();
-    assert_eq!((count(""), count("debug")), (0, 3));
 }
 
 #[test]

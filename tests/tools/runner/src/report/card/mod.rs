@@ -17,7 +17,7 @@ use super::points::{PartPoints, Points};
 use super::run_json::{RunLine, RunSummary, Verdict};
 use crate::run::{Job, PartSearch, TestCase};
 use grading::check::{Kind, ResourceUsage, Rule};
-use grading::suites::{Part, Registry, Scoring};
+use grading::suites::{Part, Registry, course};
 use grading::watch::Goal;
 
 /// The totals of a set of runs: their verdicts, times and network traffic.
@@ -84,22 +84,14 @@ struct Row {
 }
 
 impl Row {
-    /// Returns the number of resources, such as RPCs or bytes, whose soft limit the test's runs exceeded.
-    fn wasted(&self) -> u64 {
-        self.usage.values().filter(|usage| is_waste(usage)).count() as u64
-    }
-
-    /// Returns the test's points before and after the deduction for wasted resources. Points are proportional to the
-    /// number of seeds that passed.
-    fn points(&self, case: TestCase, scoring: Scoring) -> [Points; 2] {
+    /// Returns the test's points, which are proportional to the number of seeds that passed.
+    fn points(&self, case: TestCase) -> Points {
         let known = self.tally.runs - self.tally.unknown;
         if known == 0 {
-            return Default::default();
+            return Points::default();
         }
         let of = u64::from(case.points());
-        let wasted = if scoring == Scoring::Thrift { self.wasted().min(10) } else { 0 };
-        let kept_runs = if matches!(scoring, Scoring::ByHarm(_)) { self.safety.kept_runs } else { 0 };
-        [10, 10 - wasted].map(|kept| Points { tenths: of * kept * (self.tally.passed() + kept_runs) / known, of })
+        Points { tenths: of * 10 * (self.tally.passed() + self.safety.kept_runs) / known, of }
     }
 
     fn note_findings(&mut self, run: &RunSummary) {
@@ -198,16 +190,15 @@ impl Card {
     }
 
     /// Returns the points earned in each lab part, for the parts in which at least one test was run.
-    pub fn points(&self, registry: &Registry, scoring: Scoring) -> Vec<PartPoints> {
+    pub fn points(&self, registry: &Registry) -> Vec<PartPoints> {
         let rows = self.rows(registry);
         let of_part = |part: Part| {
             let rows = Vec::from_iter(rows.iter().filter(|(case, _)| case.test.part.name == part.name));
-            let sum = |[a, b]: [Points; 2], [c, d]: [Points; 2]| [a.and(c), b.and(d)];
-            let points = rows.iter().map(|(case, row)| row.points(*case, scoring)).reduce(sum)?;
+            let points = rows.iter().map(|(case, row)| row.points(*case)).reduce(Points::and)?;
             // Findings in handout steps do not affect the score.
             let rows = Vec::from_iter(rows.into_iter().filter(|(case, _)| case.test.handout_step().is_none()));
             let warned_rules = rows.iter().flat_map(|(_, row)| row.warned_rules.iter().cloned()).collect();
-            Some(PartPoints::new(part, points, warned_rules, &self.safety(registry, part), scoring))
+            Some(PartPoints::new(part, points, warned_rules, &self.safety(registry, part), course().weights))
         };
         registry.parts.iter().copied().filter_map(of_part).collect()
     }
@@ -240,17 +231,23 @@ impl Card {
         tests.all(|test| self.rows.contains_key(test.name) || test.unbegun_other_part().is_some())
     }
 
+    fn has_points(&self, registry: &Registry, part: Part) -> bool {
+        self.rows(registry).iter().any(|(case, _)| case.test.part.name == part.name && case.points() > 0)
+    }
+
     /// Returns the first violation of `part`, if the part's points depend on a search that has not been run.
     fn unsettled(&self, registry: &Registry, part: Part) -> Option<Job> {
-        let has_points =
-            self.rows(registry).iter().any(|(case, _)| case.test.part.name == part.name && case.points() > 0);
-        self.safety(registry, part).unsettled().filter(|_| has_points)
+        self.safety(registry, part).unsettled().filter(|_| self.has_points(registry, part))
     }
 
     /// If the score of `part` is provisional, returns the command that runs the missing harm search.
     pub(super) fn settling_command(&self, registry: &Registry, part: Part) -> Option<String> {
+        let rerun = format!("cargo lab run {}", part.name);
+        let safety = self.safety(registry, part);
+        if safety.lacks_continuation && !safety.is_limited {
+            return self.has_points(registry, part).then_some(rerun);
+        }
         self.unsettled(registry, part)?;
-        let own = self.settled_by.clone().filter(|_| self.has_whole(registry, part));
-        Some(own.unwrap_or_else(|| format!("cargo lab run {}", part.name)))
+        Some(self.settled_by.clone().filter(|_| self.has_whole(registry, part)).unwrap_or(rerun))
     }
 }

@@ -2,7 +2,7 @@
 
 use grading::check::ResourceUsage;
 use grading::harness::advice;
-use grading::suites::{Registry, Scoring};
+use grading::suites::{Registry, course};
 use grading::watch::Goal;
 
 use super::{Card, Row, Tally, is_waste};
@@ -13,19 +13,12 @@ pub(crate) const NO_VIEWS: &str = "note: no server publishes its state (raft/doc
                                    fewer rules are checked and bugs are detected later";
 
 impl Card {
-    /// Returns the report card's lines that explain deductions other than those for failed runs: for warnings, wasted
-    /// resources, and the cap after a safety violation. Lab parts with the same reason share a line.
-    pub(super) fn penalties(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
-        let Scoring::ByHarm(weights) = scoring else {
-            let rows =
-                self.rows(registry).into_iter().filter(|(_, row)| scoring == Scoring::Thrift && row.wasted() > 0);
-            let tests = Vec::from_iter(rows.map(|(case, _)| case.to_string())).join(", ");
-            let penalty =
-                format!("{tests}: a test loses 10% of its points for each measurement with an efficiency warning");
-            return Vec::from_iter((!tests.is_empty()).then_some(penalty));
-        };
+    /// Returns the report card's lines that explain deductions other than those for failed runs: for warnings, and for
+    /// the cap after a safety violation. Lab parts with the same reason share a line.
+    pub(super) fn penalties(&self, registry: &Registry) -> Vec<String> {
+        let weights = course().weights;
         let mut reasons: Vec<(String, Vec<&str>, u64)> = Vec::new();
-        for part in self.points(registry, scoring) {
+        for part in self.points(registry) {
             let rules = Vec::from_iter(part.warned_rules.iter().map(String::as_str)).join(", ");
             let cap = part.is_capped.then(|| format!(", which caps a part at {}%", weights.safety_cap_percent));
             let cap = format!("a safety violation{}", cap.unwrap_or_default());
@@ -45,18 +38,18 @@ impl Card {
         let line = |(reason, parts, lost): (String, Vec<&str>, u64)| {
             format!("{}: {}.{} points lost for {reason}", parts.join(", "), lost / 10, lost % 10)
         };
-        reasons.into_iter().map(line).chain(self.safety_remarks(registry, scoring)).collect()
+        reasons.into_iter().map(line).chain(self.safety_remarks(registry)).collect()
     }
 
     /// Returns lines that describe each part's penalty for rule violations, any harm found, and which scores are
     /// provisional.
-    fn safety_remarks(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
+    fn safety_remarks(&self, registry: &Registry) -> Vec<String> {
         let mut lines = Vec::new();
         if self.rows(registry).iter().any(|(case, row)| row.safety.kept_runs > 0 && case.points() > 0) {
             lines.push("A failed test may keep its points, because safety penalties apply to its part.".to_owned());
         }
         let mut provisional: Vec<(String, Vec<&str>)> = Vec::new();
-        for points in self.points(registry, scoring).iter().filter(|points| points.of > 0) {
+        for points in self.points(registry).iter().filter(|points| points.of > 0) {
             lines.extend(self.safety(registry, points.part).remark(points));
             let Some(command) = self.settling_command(registry, points.part) else { continue };
             match provisional.iter_mut().find(|(known, _)| *known == command) {

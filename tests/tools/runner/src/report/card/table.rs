@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use grading::suites::{Registry, Scoring};
+use grading::suites::Registry;
 use grading::watch::Goal;
 
 use super::{Card, Row, Tally};
@@ -37,14 +37,14 @@ impl TableRow {
 
 impl Card {
     /// Builds the rows of the card's table: the tests for which `is_shown` is true, their lab parts, and the total.
-    fn table(&self, registry: &Registry, scoring: Scoring, is_shown: impl Fn(&Row) -> bool) -> Vec<TableRow> {
-        let (rows, parts, mut table) = (self.rows(registry), self.points(registry, scoring), Vec::new());
+    fn table(&self, registry: &Registry, is_shown: impl Fn(&Row) -> bool) -> Vec<TableRow> {
+        let (rows, parts, mut table) = (self.rows(registry), self.points(registry), Vec::new());
         for part in &parts {
             let tests = Vec::from_iter(rows.iter().filter(|(case, _)| case.test.part.name == part.part.name));
             let (mut tally, mut hidden_failures, mut is_sum_needed) = (Tally::default(), 0, tests.len() > 1);
             for (case, row) in &tests {
                 tally.merge(&row.tally);
-                let [_, points] = row.points(*case, scoring);
+                let points = row.points(*case);
                 is_sum_needed |= !is_shown(row) || points != part.points();
                 if is_shown(row) {
                     table.push(TableRow { name: case.to_string(), points, tally: row.tally.clone(), remark: None });
@@ -66,12 +66,11 @@ impl Card {
 
     /// Formats the short report card, in 80 columns. If there are many tests, it shows only the failing ones, or only
     /// the lab parts.
-    pub(crate) fn short(&self, registry: &Registry, scoring: Scoring, wall: Duration) -> String {
+    pub(crate) fn short(&self, registry: &Registry, wall: Duration) -> String {
         let has_findings = self.total.failed > 0 || self.rows.values().any(|row| !row.warned_rules.is_empty());
         let room = if has_findings { ROWS_BESIDE_REPORT } else { ROWS_IF_PASSED };
         let failing = self.rows.values().filter(|row| row.tally.failed > 0).count();
-        let table =
-            self.table(registry, scoring, |row| self.rows.len() <= room || failing <= room && row.tally.failed > 0);
+        let table = self.table(registry, |row| self.rows.len() <= room || failing <= room && row.tally.failed > 0);
         let width = |cell: &dyn Fn(&TableRow) -> String| table.iter().map(|row| cell(row).len()).fold(6, usize::max);
         let (points_width, seeds_width) = (width(&|row| row.points.to_string()), width(&TableRow::seeds));
         let remark_width = table.iter().filter_map(|row| Some(row.remark.as_ref()?.len() + 2)).max().unwrap_or(0);
@@ -87,7 +86,7 @@ impl Card {
             text +=
                 &columns(&row.name, &row.points.to_string(), &row.seeds(), row.remark.as_deref().unwrap_or_default());
         }
-        let mut remarks = self.penalties(registry, scoring);
+        let mut remarks = self.penalties(registry);
         remarks.extend(self.unknown_runs(registry).into_iter().chain(self.lack_of_views(registry)));
         let runs = if self.total.runs == 1 { "1 run".to_owned() } else { format!("{} runs", self.total.runs) };
         remarks.push(format!("{runs} in {}; tests {}", seconds(wall), sources::version()));
@@ -95,19 +94,19 @@ impl Card {
     }
 
     /// Formats the long report card, with a row for each test, times, traffic, and resource use against its limits.
-    pub(crate) fn long(&self, registry: &Registry, scoring: Scoring, wall: Duration) -> String {
+    pub(crate) fn long(&self, registry: &Registry, wall: Duration) -> String {
         let rows = self.rows(registry);
         let width = rows.iter().map(|(case, _)| case.to_string().len()).fold(NAME_WIDTH, usize::max);
         let columns = |[name, points, seeds, elapsed, wall, rpcs, bytes]: [&str; 7]| {
             format!("{name:<width$} {points:>10} {seeds:>13} {elapsed:>11} {wall:>9} {rpcs:>10} {bytes:>12}")
         };
         let mut lines = vec![columns(["test", "points", "seeds", "virtual", "wall", "RPCs", "bytes"])];
-        for row @ TableRow { name, points, tally, .. } in &self.table(registry, scoring, |_| true) {
+        for row @ TableRow { name, points, tally, .. } in &self.table(registry, |_| true) {
             let [elapsed, wall] = [tally.elapsed, tally.wall].map(seconds);
             let [rpcs, bytes] = [tally.rpcs, tally.bytes].map(|count| count.to_string());
             lines.push(columns([name, &points.to_string(), &row.seeds(), &elapsed, &wall, &rpcs, &bytes]));
         }
-        lines.extend(self.penalties(registry, scoring));
+        lines.extend(self.penalties(registry));
         let (limits, waste) = self.figures(registry);
         lines.extend(limits.into_iter().chain(self.unknown_runs(registry)));
         for (name, Row { tally: Tally { failed, runs, .. }, shortest, .. }) in &rows {

@@ -4,7 +4,6 @@ use super::*;
 use crate::report::diagnostic::COLUMNS;
 use crate::run::{Continuation, Outcome, Run};
 use grading::check::{Code, Finding, Harm};
-use grading::suites::Weights;
 
 #[test]
 fn a_card_of_stripped_lines_is_the_same_card() {
@@ -18,7 +17,7 @@ fn a_card_of_stripped_lines_is_the_same_card() {
         assert_eq!((run.sights.is_empty(), run.spent.is_empty()), (seed == 1, seed == 1), "{run:?}");
         stored.count(&serde_json::from_str(&run.whole()).expect("it is a line"));
     }
-    let [card, expected] = [&stored, &whole].map(|card| card.long(&Registry::labs(), by_harm(), Duration::ZERO));
+    let [card, expected] = [&stored, &whole].map(|card| card.long(&Registry::labs(), Duration::ZERO));
     assert_eq!((&card, stored.worst()), (&expected, Some(Kind::Liveness)));
     for part in ["up to 7 bytes (limit 9)", "backup_2b: 1 of 2 seeds failed; the shortest is --seed 1", "3/4"] {
         assert!(card.contains(part), "{part}: {card}");
@@ -37,7 +36,7 @@ fn what_is_unknown_is_left_out_of_the_points() {
             }
             card.count(&(&run).into());
         }
-        (card.long(&Registry::labs(), by_harm(), Duration::ZERO), card.worst())
+        (card.long(&Registry::labs(), Duration::ZERO), card.worst())
     };
     let (card, worst) = card_of(".?.?f.");
     let row = card.lines().nth(1).expect("there is a row").split_whitespace().take(3).collect::<Vec<_>>();
@@ -55,7 +54,7 @@ fn a_raft_that_shows_no_state_gets_a_note_unless_all_its_runs_failed() {
     let has_note = |test, finding: Option<Code>| {
         let mut card = Card::default();
         card.count(&(&Run::sample(test, 0, finding.map(Finding::new))).into());
-        card.long(&Registry::labs(), by_harm(), Duration::ZERO).contains("note: no server publishes its state")
+        card.long(&Registry::labs(), Duration::ZERO).contains("note: no server publishes its state")
     };
     assert!(has_note("reelection_2a", None));
     assert!(!has_note("reelection_2a", Some(Code::NoProgress)));
@@ -68,10 +67,6 @@ fn run(test: &str, finding: Option<Code>, warnings: &[Code]) -> RunSummary {
     run.warnings = warnings.iter().copied().map(Finding::new).collect();
     run.stats.goals.insert(Goal::View);
     RunSummary::from(&run)
-}
-
-fn by_harm() -> Scoring {
-    Scoring::ByHarm(Weights::default())
 }
 
 /// Returns a card with two seeds of each 2A and 2B test. Seed 1 of `reelection_2a` violates a safety rule and has the
@@ -104,8 +99,8 @@ fn search(from: &str, harm: Option<Harm>) -> PartSearch {
 
 /// Returns the scores of 2A and 2B in tenths of a point, and the short card with its whitespace collapsed.
 fn graded(card: &Card) -> (Vec<u64>, String) {
-    let text = card.short(&Registry::labs(), by_harm(), Duration::ZERO);
-    let tenths = card.points(&Registry::labs(), by_harm()).iter().map(|part| part.tenths).collect();
+    let text = card.short(&Registry::labs(), Duration::ZERO);
+    let tenths = card.points(&Registry::labs()).iter().map(|part| part.tenths).collect();
     (tenths, Vec::from_iter(text.split_whitespace()).join(" "))
 }
 
@@ -136,14 +131,16 @@ fn only_harm_limits_a_part_and_the_card_is_provisional_until_its_search() {
 }
 
 #[test]
-fn a_failing_continuation_loses_its_share_and_older_results_keep_their_penalty() {
+fn a_failing_continuation_loses_its_share_and_a_missing_one_leaves_the_score_provisional() {
     assert_eq!(graded(&card_with(Some(Continuation::default()))).0, [150, 300]);
-    let older = card_with(None);
-    assert!(graded(&older).0 == [100, 300] && older.due_searches(&Registry::labs()).is_empty());
+    let stored = card_with(None);
+    let (tenths, text) = graded(&stored);
+    assert!(tenths == [180, 300] && text.contains("2a: provisional score"), "{text}");
+    assert!(stored.due_searches(&Registry::labs()).is_empty());
 }
 
 #[test]
-fn the_waste_penalty_matches_the_handout_and_names_each_test() {
+fn waste_counts_as_one_warning_that_names_each_test() {
     let (registry, mut card) = (Registry::labs(), Card::default());
     for (test, most) in [("count_2b", 8), ("backup_2b", 9), ("basic_agree_2b", 7)] {
         let mut run = run(test, None, &[]);
@@ -151,16 +148,14 @@ fn the_waste_penalty_matches_the_handout_and_names_each_test() {
         card.count(&run);
     }
     let points = |name| u64::from(registry.find(name).expect("it is there").points);
-    let lost = [Scoring::FailuresOnly, Scoring::Thrift, by_harm()]
-        .map(|scoring| card.points(&registry, scoring)[0].lost_to_warnings);
+    let lost = card.points(&registry)[0].lost_to_warnings;
     let wasteful = points("count_2b") + points("backup_2b");
-    assert_eq!(lost, [0, wasteful, (wasteful + points("basic_agree_2b")).div_ceil(5)]);
-    let text = card.long(&registry, Scoring::Thrift, Duration::ZERO);
+    assert_eq!(lost, (wasteful + points("basic_agree_2b")).div_ceil(5));
+    let text = card.long(&registry, Duration::ZERO);
     assert!(
         text.contains("warning: backup_2b, count_2b: up to 9 leaders; an efficient solution needs at most 7\n"),
         "{text}"
     );
-    assert!(text.contains("backup_2b, count_2b: a test loses 10% of its points for each measurement"), "{text}");
 }
 
 #[test]
@@ -172,18 +167,18 @@ fn findings_count_for_their_part_and_the_short_card_says_so() {
     // Two of these warning codes belong to the same rule, so the part is penalized for two rules.
     card.count(&run("reelection_2a", None, &[Code::HeartbeatLate, Code::FirstHeartbeatLate]));
     card.count(&run("many_elections_2a", None, &[Code::HeartbeatLate, Code::WaitUnderLock]));
-    card.count(&run("adversary_2b --only 3", Some(Code::TwoLeaders), &[]));
+    card.count(&run("adversary_2b --only 3", Some(Code::CommandsAppliedDiffer), &[]));
     card.count(&run("persist1_2c", Some(Code::NoProgress), &[]));
     let longest = registry.all().max_by_key(|test| test.name.len()).expect("there are tests").name;
     let mut alone = Card::default();
     alone.count(&run(longest, Some(Code::Panic), &[]));
-    let text = alone.short(&registry, by_harm(), Duration::ZERO);
+    let text = alone.short(&registry, Duration::ZERO);
     assert!(text.contains(longest) && text.lines().all(|line| line.len() <= COLUMNS), "{text}");
     // A warning that fails a strict run does not count as a safety violation, whatever its exit code.
     card.count(&run("adversary_2d", Some(Code::MatchIndexFalls), &[]));
-    let tenths = Vec::from_iter(card.points(&registry, by_harm()).iter().map(|part| part.tenths));
+    let tenths = Vec::from_iter(card.points(&registry).iter().map(|part| part.tenths));
     assert_eq!(tenths, [100, 100, 192, 150, 299, 199, 0, 600, 400]);
-    let text = card.short(&registry, by_harm(), Duration::ZERO);
+    let text = card.short(&registry, Duration::ZERO);
     for part in [
         "2a: 0.8 points lost for warnings about Leaders.1, LockHeld\n",
         "2b: 15.0 points lost for a safety",
@@ -194,7 +189,7 @@ fn findings_count_for_their_part_and_the_short_card_says_so() {
     assert!(!text.contains("backup_2b") && !text.contains("more seeds"), "{text}");
 
     registry.all().for_each(|test| card.count(&run(test.name, Some(Code::Panic), &[])));
-    let text = card.short(&registry, by_harm(), Duration::ZERO);
+    let text = card.short(&registry, Duration::ZERO);
     assert!(text.contains("5 of 5 tests fail") && text.lines().count() <= 15, "{text}");
     assert!(text.lines().all(|line| line.len() <= COLUMNS), "{text}");
 }
