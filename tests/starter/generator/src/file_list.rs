@@ -12,7 +12,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 
 use course_config::own_tests::test_names;
@@ -24,8 +23,6 @@ use crate::{Files, manifest_merge, manifest_trimming};
 /// The path of the list of handed-out files in a student's workspace.
 pub(crate) const FILE_LIST: &str = "tests/handed-out.txt";
 const HEADER: &str = "# The files that `lab starter` has written, for `--update`. Version 1";
-/// The list of handed-out files that is assumed for old workspaces, which have no list of their own. Do not update it.
-const FORMER: &str = include_str!("former.txt");
 
 /// Returns true for the GitHub workflow, the dev container files and the changelog. An update leaves these files alone
 /// once the student has changed or removed them.
@@ -62,19 +59,11 @@ impl FileList {
         Ok(text)
     }
 
-    /// Reads the list of handed-out files from the workspace in `folder`. Returns `None` if it has no list.
-    pub(crate) fn read(folder: &Path) -> Result<Option<Self>, String> {
+    /// Reads the list of handed-out files from the workspace in `folder`.
+    pub(crate) fn read(folder: &Path) -> Result<Self, String> {
         let path = folder.join(FILE_LIST);
-        let list = match fs::read_to_string(&path) {
-            Ok(text) => Self::parse(&text).map(Some),
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(error.to_string()),
-        };
+        let list = fs::read_to_string(&path).map_err(|error| error.to_string()).and_then(|text| Self::parse(&text));
         list.map_err(|error| format!("{}: {error}; restore the file with git, or use a newer `lab`", path.display()))
-    }
-
-    pub(crate) fn former() -> Self {
-        Self::parse(FORMER).expect("former.txt is a list")
     }
 
     fn parse(text: &str) -> Result<Self, String> {

@@ -1,4 +1,4 @@
-//! Fixes the paths in a student's manifests and `.ignore` file when an update moves or removes provided crates.
+//! Fixes the paths in a student's manifests when an update moves or removes provided crates.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,9 +9,6 @@ use crate::Files;
 use crate::git::tracked;
 use crate::manifest_trimming::within;
 use crate::sources::{with_lf, with_slashes};
-
-/// A line in the `.ignore` file of releases that predate the `tests/framework` folder.
-const FORMER_IGNORE_LINE: &str = "\n/tests/testbed/\n";
 
 /// The changes that an update makes to the crates of a workspace.
 pub(crate) struct CrateChanges<'a> {
@@ -33,8 +30,8 @@ impl CrateChanges<'_> {
         (after != before).then(|| after.into_bytes())
     }
 
-    /// Returns new contents for the files in the workspace `root` that an update would otherwise leave alone, but that
-    /// name a crate's old folder. These are the manifests of the student's additional crates, and `.ignore`.
+    /// Returns new contents for the manifests of the student's additional crates in the workspace `root`, if they name
+    /// a crate's old folder.
     pub(crate) fn repair_own_files(&self, root: &Path) -> Files {
         let read = |path: &Path| fs::read(root.join(path)).ok().map(with_lf);
         let mut repaired = Files::new();
@@ -47,11 +44,6 @@ impl CrateChanges<'_> {
             {
                 repaired.insert(path, new);
             }
-        }
-
-        let ignored = read(Path::new(".ignore")).and_then(|bytes| String::from_utf8(bytes).ok());
-        if let Some(text) = ignored.filter(|text| text.contains(FORMER_IGNORE_LINE)) {
-            repaired.insert(".ignore".into(), text.replace(FORMER_IGNORE_LINE, "\n/tests/framework/\n").into_bytes());
         }
         repaired
     }

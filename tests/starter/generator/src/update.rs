@@ -19,18 +19,6 @@ use crate::prerequisites::MissingParts;
 use crate::sources::{CHANGELOG, with_lf};
 use crate::{Files, SolutionPiece, Sources, Starter, manifest_merge, manifest_trimming, write_over};
 
-/// The Rust files in which earlier releases listed a workspace's lab parts, for workspaces whose `Cargo.toml` has no
-/// such list. These paths must not change. The last two files contain no list and only identify a Raftlab workspace.
-const FORMER_PARTS_FILES: [&str; 4] = [
-    "tests/grading/src/suites/mod.rs",
-    "tests/src/suites/mod.rs",
-    "tests/suites/raft/harness/src/suites/mod.rs",
-    REGISTRY_FILE,
-];
-
-/// A file that every workspace of the current release contains.
-const REGISTRY_FILE: &str = "tests/framework/grading/src/suites/mod.rs";
-
 /// Where the release's changelog goes if the student has a file of that name.
 const CHANGELOG_ASIDE: &str = "tests/CHANGELOG.md";
 
@@ -83,9 +71,7 @@ impl Update {
         }
         let is_new = |piece: &&SolutionPiece| !folder.join(&piece.folder).join("Cargo.toml").exists();
         let added_pieces = starter.pieces.iter().filter(is_new).cloned().collect();
-        let list = FileList::read(folder)?;
-        let is_listed_exactly = list.is_some();
-        let FileList(handed_out) = list.unwrap_or_else(FileList::former);
+        let FileList(handed_out) = FileList::read(folder)?;
         let student_crates = sources.student_crates(&course);
         let crates = || student_crates.iter().map(Path::new);
         let own_folders: Vec<PathBuf> = crates().map(|package| package.join("src")).collect();
@@ -117,7 +103,7 @@ impl Update {
             };
             let keys = handed_out.get(path);
             let may_be_unlisted = [FILE_LIST, ".gitattributes"].map(Path::new).contains(&path.as_path());
-            if is_listed_exactly && keys.is_none() && older != *newer && !may_be_unlisted {
+            if keys.is_none() && older != *newer && !may_be_unlisted {
                 return Err(in_file("the update would overwrite a file that you created; rename it first"));
             }
             // Keep the old dependencies of the student's crates, the tests and the workspace, as they may be in use.
@@ -251,14 +237,12 @@ fn parts_of(folder: &Path, course: &Course) -> Result<Vec<String>, String> {
     if folder.join("raft/skeleton").exists() || folder.join("tests/bugs").exists() {
         return Err(format!("{shown} is a clone of the repository, not a starter; update it with `git pull`"));
     }
-    if let Some(parts) = Metadata::read(folder)?.parts {
-        return Ok(parts);
+    if !folder.join(FILE_LIST).exists() {
+        return Err(format!(
+            "{shown} is not a Raftlab workspace that can be updated, because {FILE_LIST} is missing; restore that file \
+             with git, or create a starter and copy your `src` folders into it"
+        ));
     }
-    let text = FORMER_PARTS_FILES.iter().find_map(|file| fs::read_to_string(folder.join(file)).ok());
-    let text = text.ok_or_else(|| format!("{shown} is not a Raftlab workspace: {REGISTRY_FILE} is missing"))?;
-    // A workspace without a `PARTS` line has all the standard parts. It predates optional and on-request parts.
-    let line = text.lines().find(|line| line.starts_with("pub const PARTS: &[Part]"));
-    let is_named = |name: &String| line.is_none_or(|line| line.contains(&format!("PART_{}", name.to_uppercase())));
     let usual = course.parts.iter().filter(|part| !part.optional && !part.on_request);
-    Ok(usual.map(|part| part.name.clone()).filter(is_named).collect())
+    Ok(Metadata::read(folder)?.parts.unwrap_or_else(|| usual.map(|part| part.name.clone()).collect()))
 }

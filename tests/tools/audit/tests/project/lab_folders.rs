@@ -30,7 +30,7 @@ fn text(starter: &Starter, path: &str) -> String {
 fn the_testbed_and_the_tools_name_no_lab_but_raft() {
     // Exempt tests, sample programs, and files that keep lab names for compatibility with old code and stored files.
     let is_exempt = |path: &PathBuf| {
-        let exempt = ["compat.rs", "defaults.toml", "former.txt", "built_in", "tests.rs", "browser", "hostile"];
+        let exempt = ["compat.rs", "defaults.toml", "built_in", "tests.rs", "browser", "hostile"];
         path.iter().skip(1).any(|name| name == "tests" || exempt.iter().any(|exempt| name == *exempt))
             || path.starts_with("tests/tools/audit/benches")
             || path.starts_with("tests/tools/audit/examples")

@@ -50,20 +50,21 @@ impl Workspace {
 
 #[test]
 fn a_students_work_stays_and_the_rest_is_todays() {
-    let workspace = Workspace::new();
-    // Imitate a workspace from an old release, which had no list of the files that it distributed.
-    workspace.remove(FILE_LIST);
-    workspace.write("tests/grading/src/suites/mod.rs", "pub const PARTS: &[Part] = &[PART_2A, PART_2B];");
-    workspace.write("tests/grading/Cargo.toml", "[package]\nname = \"grading\"\n");
-    workspace.write("tests/src/linear/mod.rs", "old");
-    workspace.write("labsim/tests/golden.rs", "old");
-    workspace.write("labsim/benches/workloads.rs", "old");
+    let workspace = Workspace::empty();
+    succeeds(workspace.command().args(["--parts", "2a,2b"]));
+    // Imitate an earlier release, which distributed other files and manifest entries.
+    for file in
+        ["tests/grading/Cargo.toml", "tests/src/linear/mod.rs", "labsim/tests/golden.rs", "labsim/benches/workloads.rs"]
+    {
+        workspace.write(file, "");
+        workspace.write(FILE_LIST, &format!("{}{file}\n", workspace.read(FILE_LIST)));
+    }
+    workspace.replace(FILE_LIST, "\nCargo.toml\t", "\nCargo.toml\tprofile.dev.package.tiny_http\t");
     let bench = "\n[[bench]]\nname = \"workloads\"\nharness = false\n";
     workspace.write("labsim/Cargo.toml", &(workspace.read("labsim/Cargo.toml") + bench));
     workspace.remove("raft/src/publish.rs");
     workspace.write("tests/suites/raft/checks/src/part_2a.rs", "old");
     workspace.remove("raft/docs/working.md");
-    workspace.replace("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 4\nparts = ", "# ");
     workspace.replace(
         "Cargo.toml",
         "[profile.dev.package]\n",
@@ -92,10 +93,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     theirs.iter().for_each(|(file, text)| assert_eq!(workspace.read(file), *text, "{file}"));
     assert!(workspace.read("raft/Cargo.toml").contains("itertools = \"0.14\" # for windows\n"));
     let manifest = workspace.read("Cargo.toml");
-    assert!(
-        manifest.contains("\"mine\"") && manifest.contains("handout = 4") && !manifest.contains("tiny_http"),
-        "{manifest}"
-    );
+    assert!(manifest.contains("\"mine\"") && !manifest.contains("tiny_http"), "{manifest}");
     assert!(manifest.contains(r#"parts = ["2a", "2b"]"#), "{manifest}");
     assert!(!workspace.has("tests/grading/Cargo.toml"));
     assert!(workspace.read("Cargo.lock").contains(lock.trim_start()));
@@ -169,7 +167,6 @@ fn a_path_dependency_follows_a_moved_crate_and_is_dropped_with_a_removed_one() {
     let own = "story = { path = \"../tests/story\" } # mine\nunfetched = { path = \"../submodule\" }\n";
     workspace.replace("raft/Cargo.toml", "[dev-dependencies]\n", &format!("[dev-dependencies]\n{own}"));
     workspace.write("mine/Cargo.toml", &format!("[dependencies]\n{own}"));
-    workspace.write(".ignore", "/notes/\n/tests/testbed/\n");
     workspace.commit();
 
     succeeds(&mut workspace.update());
@@ -177,7 +174,6 @@ fn a_path_dependency_follows_a_moved_crate_and_is_dropped_with_a_removed_one() {
     for manifest in ["raft/Cargo.toml", "mine/Cargo.toml"].map(|file| workspace.read(file)) {
         assert!(manifest.contains(&own.replace("tests/story", "tests/tools/story")), "{manifest}");
     }
-    assert_eq!(workspace.read(".ignore"), "/notes/\n/tests/framework/\n");
 }
 
 #[test]
@@ -192,7 +188,7 @@ fn a_workspace_has_the_warm_up_only_while_its_parts_name_it() {
         assert_eq!(is_linked, [workspace.has("kvraft/single/Cargo.toml"); 2]);
         is_linked[0]
     };
-    // The oldest workspaces have no `parts` key, and implicitly contain all parts that existed at the time.
+    // Without a `parts` key, a workspace has all parts that are neither optional nor added on request.
     workspace.replace("Cargo.toml", "\nparts = ", "\n# ");
     assert!(
         !update() && workspace.read("Cargo.toml").contains(r#"parts = ["2a", "2b", "2c", "2d", "2e", "3a", "3b"]"#)
@@ -212,7 +208,7 @@ fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_tol
     let workspace = Workspace::new();
     workspace.write("kvraft/src/store.rs", "mine");
     workspace.write("raft/src/election.rs", "mine");
-    // The oldest workspaces have no `parts` key, and implicitly contain all parts that existed at the time.
+    // Without a `parts` key, a workspace has all parts that are neither optional nor added on request.
     workspace.replace("Cargo.toml", "\nparts = ", "\n# ");
     workspace.commit();
     let (add, warning) = (["--add", "4a,4B,4c"], "reveal parts of the solutions to 1A, 3A, RSM and VKV");
@@ -320,6 +316,8 @@ fn the_students_own_changes_do_not_stop_an_update() {
 fn only_a_students_workspace_is_updated() {
     let workspace = Workspace::empty();
     rejects(&mut workspace.update(), "is not a Raftlab workspace");
+    workspace.write("tests/grading/src/suites/mod.rs", "");
+    rejects(&mut workspace.update(), "create a starter and copy your `src` folders");
     workspace.write("raft/skeleton/src/lib.rs", "");
     rejects(&mut workspace.update(), "update it with `git pull`");
 }
@@ -328,7 +326,6 @@ fn only_a_students_workspace_is_updated() {
 #[ignore = "takes several seconds"]
 fn an_update_removes_only_what_the_workspace_was_given() {
     let workspace = Workspace::new();
-    // An earlier release distributed a file with the path `own`, but this workspace's file list does not include it.
     let (given, own) = ("labsim/src/gone/mod.rs", "labsim/tests/golden.rs");
     [given, own, "raft/src/gone.rs"].iter().for_each(|file| workspace.write(file, ""));
     workspace.write(FILE_LIST, &format!("{}{given}\nraft/src/gone.rs\n", workspace.read(FILE_LIST)));
