@@ -75,7 +75,7 @@ fn print_help(workspace: Option<&Path>, words: &[OsString]) -> ! {
     let parser = Arguments::command();
     let template = commands::help_template(|command| match workspace {
         _ if parser.find_subcommand(command.name).is_some() => true,
-        Some(workspace) => command.program.is_in_any_release(workspace),
+        Some(workspace) => command.program.is_in(workspace),
         None => [Program::GUIDE, Program::LAB, Program::SUBMIT].contains(&command.program),
     });
     let help = parser.help_template(template).after_help(match workspace {
@@ -120,7 +120,7 @@ fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
 
 /// Builds and runs the workspace's own `lab` through cargo, with `words` as its arguments.
 fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
-    if let Some(command) = last_build::help_topic(words).filter(|topic| topic.program.is_in_any_release(workspace)) {
+    if let Some(command) = last_build::help_topic(words).filter(|topic| topic.program.is_in(workspace)) {
         return print_command_help(workspace, command);
     }
     let last_lab = last_build::find(Program::LAB, &target_folder(workspace));
@@ -135,13 +135,16 @@ fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
     let verb = words.first().and_then(|verb| verb.to_str());
     // Some commands have a program of their own, which starts even if the student's code does not compile.
     let program = match verb {
-        Some("watch" | "next" | "hint") if Program::GUIDE.is_in_any_release(workspace) => Program::GUIDE,
-        Some("submit") if Program::SUBMIT.is_in_any_release(workspace) => Program::SUBMIT,
-        Some("submit") => {
-            return Err("this workspace predates `lab submit`; in its root, run: lab starter . --update".into());
-        }
+        Some("watch" | "next" | "hint") => Program::GUIDE,
+        Some("submit") => Program::SUBMIT,
         _ => Program::LAB,
     };
+    if !program.is_in(workspace) {
+        return Err(format!(
+            "this workspace lacks {}; to update it, run this in its root: lab starter . --update",
+            program.folder
+        ));
+    }
     let mut cargo_run = Command::new("cargo");
     cargo_run.arg("run");
     if last_lab.is_none()

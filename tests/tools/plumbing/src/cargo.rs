@@ -5,10 +5,6 @@ use std::io;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-const TOOLS: &str = "tests/tools";
-/// The folder that contains the tools in workspaces from earlier releases.
-const FORMER_TOOLS: &str = "tests";
-
 /// One of the binaries that implement the subcommands of `lab`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -37,15 +33,9 @@ impl Program {
     /// The program that implements the maintainers' commands, such as `lab bugs`.
     pub const AUDIT: Self = Self { folder: "tests/tools/audit", package: "course", binary: "course" };
 
-    /// Returns true if the workspace at `root` contains the program, assuming the current release's folder layout.
+    /// Returns true if the workspace at `root` contains the program.
     pub fn is_in(self, root: &Path) -> bool {
         root.join(self.folder).join("Cargo.toml").is_file()
-    }
-
-    /// Returns true if the workspace at `root` contains the program, in either the current or an earlier folder layout.
-    pub fn is_in_any_release(self, root: &Path) -> bool {
-        let former_folder = self.folder.replacen(TOOLS, FORMER_TOOLS, 1);
-        self.is_in(root) || root.join(former_folder).join("Cargo.toml").is_file()
     }
 
     /// Returns the arguments that select the program for `cargo build` or `cargo run`.
@@ -94,24 +84,4 @@ pub fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
 #[cfg(not(unix))]
 pub fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
     Ok(command.status()?.code().and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from))
-}
-
-#[cfg(test)]
-mod tests {
-    use std::fs;
-
-    use super::*;
-
-    #[test]
-    fn a_tool_of_an_earlier_release_is_found_where_it_lay() {
-        let root = std::env::temp_dir().join(format!("raftlab-plumbing-{}", std::process::id()));
-        for folder in ["tests/guide", "tests/tools/submit"] {
-            fs::create_dir_all(root.join(folder)).unwrap();
-            fs::write(root.join(folder).join("Cargo.toml"), "").unwrap();
-        }
-        let programs = [Program::GUIDE, Program::SUBMIT, Program::GRADER];
-        let found = programs.map(|program| [program.is_in(&root), program.is_in_any_release(&root)]);
-        fs::remove_dir_all(root).unwrap();
-        assert_eq!(found, [[false, true], [true, true], [false, false]]);
-    }
 }
