@@ -1,6 +1,4 @@
 //! Converts Raft's settings and the result of `start` between the student's types and the tests' types.
-//!
-//! Instructors' labs may include this file by path, so it must not be moved.
 
 use grading::raft_interface as known;
 

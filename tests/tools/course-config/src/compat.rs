@@ -39,13 +39,6 @@ const MOVED: &[(&str, &str)] = &[
     ("tests/testbed", "tests/framework/testbed"),
 ];
 
-/// The former names of the skeletons' unit tests. An update keeps a student's sources, which may contain these tests.
-pub(crate) const FORMER_SKELETON_TESTS: &[&str] = &[
-    "a_snapshot_is_no_change_of_what_follows_it_2d",
-    "a_view_says_from_where_on_the_log_is_new_2b",
-    "other_commands_have_other_digests_2b",
-];
-
 /// The folders in which earlier releases stored every lab's bugs, habits and alternative solutions. They may still
 /// contain an instructor's own files.
 pub(crate) const FORMER_SOLUTION_FOLDERS: [&str; 4] = ["tests/bugs", "tests/habits", "tests/rafts", "tests/services"];

@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 
 use toml_edit::{Document, Item};
 
-use crate::compat::FORMER_SKELETON_TESTS;
 use crate::layout::FILE_LIST;
 use crate::{Course, Metadata};
 
@@ -48,10 +47,7 @@ impl TestTarget {
         for (package, folder) in crates.into_iter().chain([(TESTS, TESTS)]) {
             // A clone of the repository has no file list. There, the crates' tests belong to the reference solution.
             let provided = file_list.as_deref().map(|list| fields_below(list, folder));
-            let is_added = |name: &str| {
-                let is_missing = provided.as_ref().is_some_and(|all| !all.contains(name));
-                package == TESTS || is_missing && !FORMER_SKELETON_TESTS.contains(&name)
-            };
+            let is_added = |name: &str| package == TESTS || provided.as_ref().is_some_and(|all| !all.contains(name));
 
             let folder = root.join(folder);
             let library = (package != TESTS).then(|| (LIBRARY.to_owned(), read_below(&folder.join("src"))));

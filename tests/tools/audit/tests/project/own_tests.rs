@@ -31,8 +31,7 @@ fn added_targets(additions: &[(&str, &str)]) -> Vec<TestTarget> {
 
 #[test]
 fn editing_a_file_with_provided_tests_adds_no_test() {
-    let edit =
-        "// #[test] fn later() {}\n#[cfg(test)]\nfn helper() {}\n#[test] fn other_commands_have_other_digests_2b() {}";
+    let edit = "// #[test] fn later() {}\n#[cfg(test)]\nfn helper() {}";
     assert_eq!(added_targets(&[("raft/src/message.rs", edit)]).len(), 0);
 }
 
