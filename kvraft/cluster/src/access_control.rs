@@ -203,9 +203,7 @@ impl ServerGate {
         check_same_cluster()?;
         Ok(Pass::client(move |method| {
             if raft_methods.contains(&method) {
-                let hint =
-                    if may_change { "; if the caller is a server running an earlier release, upgrade it" } else { "" };
-                return Err(format!("only servers in this cluster may send Raft RPCs{hint}"));
+                return Err("only servers in this cluster may send Raft RPCs".to_owned());
             }
             if !may_change && [CHANGE, RESERVE].contains(&method) {
                 return Err("a client certificate does not allow membership changes".to_owned());
@@ -240,9 +238,7 @@ impl Gate for ServerGate {
 
     fn approve(&self, introduction: &[u8]) -> Result<(), String> {
         let Introduction { server: Some(peer), cluster: Some(other), .. } = Introduction::read(introduction)? else {
-            return Err(
-                "the peer did not identify itself; if it is a server running an earlier release, upgrade it".to_owned()
-            );
+            return Err("the peer did not identify itself".to_owned());
         };
         self.verify_peer(peer, &other)
     }

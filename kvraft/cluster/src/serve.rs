@@ -254,9 +254,6 @@ fn reserve(min_id: u32, token: u32, cluster: &[String]) -> Result<u32> {
         .find(|(id, _)| survey.of(*id).is_some_and(|status| !status.figures.is_disk_full))
         .context("no member is responding")?;
     let reserved = client_connection::end(address).call(RESERVE, &(min_id, token));
-    ensure!(
-        reserved != Err(CallError::Refused),
-        "S{id} is running an earlier release; upgrade the existing members first"
-    );
+    ensure!(reserved != Err(CallError::Refused), "S{id} refused to reserve an id for this server");
     reserved.ok().flatten().context("a member stopped responding; try again")
 }

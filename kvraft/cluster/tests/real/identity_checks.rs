@@ -217,16 +217,13 @@ fn mismatched_cluster_lists_are_logged_once_and_reported_by_status() {
     machines.kill(&[3]);
 }
 
-/// If a peer is running an earlier release, the server logs advice to upgrade that peer. The peer in this test is a
-/// mock that sends no identity in its handshake.
 #[test]
-fn a_server_of_an_earlier_release_is_named_in_the_log() {
+fn a_peer_without_an_identity_is_named_in_the_log() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
     let list = format!("127.0.0.1:{port},127.0.0.1:{}", port + 1);
-    let earlier = tcp::Server::bind(("127.0.0.1", port + 1)).unwrap();
-    let serving = earlier.named(format!("S1 of {list}")).serve(Service::new());
-    SingleServer::start(folder.path(), &["--id=0", "--cluster", &list])
-        .wait_for("a server running an earlier release, upgrade it");
+    let peer = tcp::Server::bind(("127.0.0.1", port + 1)).unwrap();
+    let serving = peer.named(format!("S1 of {list}")).serve(Service::new());
+    SingleServer::start(folder.path(), &["--id=0", "--cluster", &list]).wait_for("the peer did not identify itself");
     serving.stop();
 }
 
