@@ -71,7 +71,6 @@ mod testbed;
 mod tests_readme;
 mod unanswered_calls;
 mod unstripped_macros;
-mod upgrade_notes;
 mod user_files;
 mod warnings_and_strictness;
 mod what_if_lines;
