@@ -1,4 +1,4 @@
-//! Tests that saved runs and sweep records written by release dbbad082 can still be read. Never regenerate these files.
+//! Tests that saved runs and sweep records written by earlier releases can still be read. Never regenerate these files.
 //!
 //! `html_pages.rs` opens the recorded runs in the same folder. The last tests cover the bug files, habit files and gdb
 //! script of earlier releases.
@@ -80,10 +80,26 @@ fn a_stored_violation_without_a_continuation_is_provisional_and_not_capped() {
     lab.run("report sweep.ndjson").prints(&["2a: provisional score"]);
 }
 
-/// The bugs and habits whose versions in dbbad082 and 71551890 quote code that has since changed.
-const QUOTING_CHANGED_CODE: [&str; 2] = ["151-prompt-reply-of-an-earlier-term", "px-weak-handlers"];
+/// `.ci/upgrade` sets `RAFTLAB_RELEASES` to a folder that contains every release. The default is only this release.
+#[test]
+fn released_course_bug_and_habit_files_open() {
+    let releases = match std::env::var_os("RAFTLAB_RELEASES") {
+        Some(folder) => std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect(),
+        None => vec![root().to_owned()],
+    };
+    for release in releases {
+        let counts = [
+            course_config::Course::read(&release).map(|course| course.parts.len()),
+            catalog::load(&release).map(|bugs| bugs.len()),
+            catalog::load_hard(&release).map(|bugs| bugs.len()),
+            habits::load(&release).map(|habits| habits.len()),
+        ];
+        assert!(counts.iter().all(|count| matches!(count, Ok(1..))), "{}: {counts:?}", release.display());
+        catalog::load_alternative(&release).unwrap();
+    }
+}
 
-/// `.ci/upgrade` sets `RAFTLAB_RELEASE` to a folder that contains an earlier release. The default is this release.
+/// `.ci/upgrade` sets `RAFTLAB_RELEASE` to a folder that contains the last release. The default is this release.
 #[test]
 fn released_bugs_and_habits_still_apply() {
     let release = std::env::var_os("RAFTLAB_RELEASE").map_or_else(|| root().to_owned(), PathBuf::from);
@@ -104,7 +120,6 @@ fn released_bugs_and_habits_still_apply() {
             errors.push((habit.name, error));
         }
     }
-    errors.retain(|(name, _)| !QUOTING_CHANGED_CODE.contains(&name.as_str()));
     assert!(errors.is_empty(), "{errors:#?}");
 }
 
