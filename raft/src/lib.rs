@@ -73,6 +73,7 @@
 //! | `progress.rs` | Figure 2, Volatile state on leaders | each follower's replication progress |
 //! | `apply.rs` | Figure 2, AllServers.1 | how committed entries reach the service |
 //! | `persist.rs`, `save.rs` | Figure 2, Persistent state | what survives a crash, and when it is saved |
+//! | `group_commit.rs` | | how many replies share one disk sync |
 //! | `snapshot.rs` | §7, Figure 13 | how the log is compacted, and how a snapshot is installed |
 //!
 //! # What to read later
@@ -81,7 +82,7 @@
 //! |---|---|
 //! | `membership.rs` | §6 and part 2E: how servers are added and removed |
 //! | `read.rs` | the end of §8: how a leader confirms its leadership before serving a read |
-//! | `extensions/` | features for real clusters: pipelining, group commit, snapshot chunks, pre-vote and more |
+//! | `extensions/` | features for real clusters: pipelining, snapshot chunks, pre-vote and more |
 //! | `view.rs`, `publish.rs` | the state that a server publishes to the tests at each unlock |
 //!
 //! The code for 2A to 2D calls into these files on lines marked `// §6`, `// §8` or `// Extension`. You can skip those
@@ -105,6 +106,7 @@
 mod apply;
 mod election;
 mod extensions;
+mod group_commit;
 mod interface;
 mod log;
 mod membership;

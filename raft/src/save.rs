@@ -11,7 +11,7 @@
 
 use labsim::channel;
 
-use crate::extensions::AfterSync;
+use crate::group_commit::AfterSync;
 use crate::message::EntryId;
 use crate::peer::Raft;
 use crate::persist::Unsaved;

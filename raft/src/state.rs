@@ -10,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use labsim::time::Instant;
 use labsim::{note, rand};
 
-use crate::extensions::{GroupCommit, LeadershipTransfer, SkippedSnapshots};
+use crate::extensions::{LeadershipTransfer, SkippedSnapshots};
+use crate::group_commit::GroupCommit;
 use crate::log::Log;
 use crate::membership::Members;
 use crate::message::{EntryId, Index, ServerId, Term};

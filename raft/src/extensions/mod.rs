@@ -6,7 +6,6 @@
 //! | file | thesis | what it does | in the labs |
 //! |---|---|---|---|
 //! | `pipelining.rs` | §10.2.2 | sends entries in batches, several batches at a time | on |
-//! | `group_commit.rs` | §10.2.1 | lets many replies share one sync | on |
 //! | `snapshot_chunks.rs` | §5.1 | sends a large snapshot in chunks | on |
 //! | `apply_channel_backlog.rs` | | estimates which entries the service has received | on |
 //! | `disk_watchdog.rs` | | makes a leader step down if its disk hangs | on |
@@ -27,7 +26,6 @@ mod compaction_deferral;
 mod disk_watchdog;
 #[cfg(test)]
 mod election_tests;
-mod group_commit;
 mod leadership_transfer;
 mod log_loss_detection;
 mod pipelining;
@@ -43,7 +41,6 @@ use labsim::time::Instant;
 
 pub(crate) use self::apply_channel_backlog::Backlog;
 pub(crate) use self::compaction_deferral::SkippedSnapshots;
-pub(crate) use self::group_commit::{AfterSync, GroupCommit};
 pub(crate) use self::leadership_transfer::LeadershipTransfer;
 pub(crate) use self::log_loss_detection::LossDetector;
 pub(crate) use self::pipelining::Flow;

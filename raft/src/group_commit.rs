@@ -48,7 +48,7 @@ impl GroupCommit {
     }
 
     /// Returns when the current disk sync began, or `None` if no sync is running.
-    pub(super) fn syncing_since(&self) -> Option<Instant> {
+    pub(crate) fn syncing_since(&self) -> Option<Instant> {
         let SaverStatus::Syncing { since } = self.saver else { return None };
         Some(since)
     }
