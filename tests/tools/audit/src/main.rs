@@ -9,10 +9,11 @@ mod habits_command;
 mod mutants_command;
 mod new_command;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
+use course::catalog::{Edit, make_edits};
 use starter::{PackageArguments, Sources, StarterArguments};
 use tests::cli;
 use tests::suites::Registry;
@@ -32,6 +33,12 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Verb {
+    /// Apply a file of edits to the scratch workspace of a CI script
+    #[command(hide = true)]
+    Apply {
+        edits: PathBuf,
+        workspace: PathBuf,
+    },
     Book(Book),
     Bugs(Bugs),
     /// Regenerate files from the lab manifests
@@ -51,6 +58,7 @@ fn main() -> ExitCode {
         return cli::main();
     }
     match Arguments::parse().verb {
+        Verb::Apply { edits, workspace } => cli::finish(apply(&edits, &workspace)),
         Verb::Book(book) => hand_out(|sources, root| book.execute(sources, root)),
         Verb::Bugs(bugs) => cli::finish(cli::with_own_code().and_then(|()| bugs.execute(&Registry::labs()))),
         Verb::Generate => cli::finish(generate()),
@@ -60,6 +68,17 @@ fn main() -> ExitCode {
         Verb::Package(package) => hand_out(|sources, root| package.execute(sources, Some(root))),
         Verb::Starter(starter) => hand_out(|sources, root| starter.execute(sources, Some(root))),
     }
+}
+
+/// Changes nothing unless every edit in `file` applies.
+fn apply(file: &Path, workspace: &Path) -> Result<ExitCode, String> {
+    let in_file = |error: String| format!("{}: {error}", file.display());
+    let text = std::fs::read_to_string(file).map_err(|error| in_file(error.to_string()))?;
+    let edits = Edit::parse(&text, 1).map_err(in_file)?;
+    let mut files = starter::collect(workspace, edits.iter().map(|edit| edit.file.as_str()))?;
+    make_edits(&mut files, &edits).map_err(in_file)?;
+    starter::write_over(&files, workspace)?;
+    Ok(ExitCode::SUCCESS)
 }
 
 fn generate() -> Result<ExitCode, String> {

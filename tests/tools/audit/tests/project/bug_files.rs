@@ -26,6 +26,20 @@ fn edited(name: &str, edit: &Edit) -> Result<String, String> {
 }
 
 #[test]
+fn a_file_of_edits_is_applied_completely_or_not_at_all() {
+    let lab = super::lab_command::solution();
+    lab.write("a.rs", "one");
+    lab.write("b.rs", "two");
+    lab.write("own.edit", "in a.rs\nreplace one\nwith 1\nin b.rs\nreplace three\nwith 3\n");
+    lab.run("apply own.edit .").rejects("own.edit: b.rs contains 0 matches");
+    assert_eq!(lab.read("a.rs"), "one");
+
+    lab.write("b.rs", "three");
+    lab.run("apply own.edit .").exits(0);
+    assert_eq!([lab.read("a.rs"), lab.read("b.rs")], ["1", "3"]);
+}
+
+#[test]
 fn every_bug_finds_its_place_in_the_solution() {
     let catalog = load(root()).unwrap();
     assert!(catalog.len() >= 30, "{} bugs", catalog.len());
