@@ -100,6 +100,7 @@ fn the_state_machine_lab_comes_on_request_and_without_its_solution() {
 fn a_course_file_of_version_1_keeps_its_points_and_hands_out_no_solution() {
     let clone = tempfile::tempdir().unwrap();
     let mut files = collect(root(), sources().course().unwrap().starter.copied.iter().map(String::as_str)).unwrap();
+    files.extend(collect(root(), [starter::CHANGELOG]).unwrap());
     files.insert(COURSE_FILE.into(), COURSE_OF_VERSION_1.replace("reelection_2a = 4", "reelection_2a = 9").into());
     // Also add a folder at its former path to `left_out`, whose entries must all exist.
     files.entry(COURSE_FILE.into()).and_modify(|bytes| {
