@@ -1,7 +1,7 @@
 //! The tests for the replicated state machine (RSM) and the versioned store that runs on it (VKV).
 //!
 //! Start reading at `machine/graded.rs`. Your own tests can use [`RsmCluster`] and [`VkvCluster`]; see
-//! `tests/README.md` for an example.
+//! `labs/rsm/README.md` for an example.
 //!
 //! Each run uses one Raft group, with all Raft watchers enabled. Each module depends only on those above it
 //! in this table.
