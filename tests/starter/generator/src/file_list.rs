@@ -16,6 +16,7 @@ use std::path::{Component, Path, PathBuf};
 
 use course_config::own_tests::test_names;
 use course_config::{Part, tracing_features};
+use plumbing::file_digest::digest;
 
 use crate::sources::{CHANGELOG, with_slashes};
 use crate::{Files, manifest_merge, manifest_trimming};
@@ -28,12 +29,6 @@ const HEADER: &str = "# The files that `lab starter` has written, for `--update`
 /// once the student has changed or removed them.
 pub(crate) fn is_editable(path: &Path) -> bool {
     path.starts_with(".github") || path.starts_with(".devcontainer") || path == Path::new(CHANGELOG)
-}
-
-/// Returns the FNV-1a hash of a file. Unlike std's hash, it is the same in every release of Rust.
-pub(crate) fn digest(bytes: &[u8]) -> String {
-    let add = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-    format!("{:016x}", bytes.iter().fold(0xcbf2_9ce4_8422_2325, add))
 }
 
 /// The files that were handed out to a student, each with the fields described in the module documentation.

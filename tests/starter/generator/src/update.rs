@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use course_config::{Course, Metadata, Part};
 
-use crate::file_list::{FILE_LIST, FileList, digest, is_editable};
+use crate::file_list::{FILE_LIST, FileList, is_editable};
 use crate::git::git;
 use crate::path_dependencies::CrateChanges;
 use crate::prerequisites::MissingParts;
@@ -77,7 +77,7 @@ impl Update {
         let own_folders: Vec<PathBuf> = crates().map(|package| package.join("src")).collect();
         let read = |path: &Path| fs::read(folder.join(path)).map(with_lf);
         let is_edited = |path: &Path| match (read(path), handed_out.get(path)) {
-            (Ok(bytes), Some(digests)) => !digests.contains(&digest(&bytes)),
+            (Ok(bytes), Some(digests)) => !digests.contains(&plumbing::file_digest::digest(&bytes)),
             (file, given) => file.is_ok() || given.is_some(),
         };
         let is_students = |path: &Path| {

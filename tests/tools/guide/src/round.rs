@@ -9,9 +9,9 @@ use std::time::{Duration, Instant, SystemTime};
 
 use clap::Args;
 use course_config::{Course, Metadata, workspace_around};
+use plumbing::build_output::{Artifact, CompilerMessage};
 use plumbing::build_progress::Progress;
 use plumbing::cargo::Program;
-use serde_json::Value;
 
 use crate::child::{Child, Output};
 use crate::message::{Message, RunName, Standing};
@@ -155,7 +155,7 @@ impl Round {
             return Ok(None);
         }
         if let Some(build) = &mut self.build {
-            build.read(&serde_json::from_str(&line).unwrap_or_default());
+            build.read(&line);
             return Ok(None);
         }
         match serde_json::from_str(&line) {
@@ -213,12 +213,12 @@ impl Build {
     }
 
     /// Records the executable or the error in one of cargo's JSON messages.
-    fn read(&mut self, message: &Value) {
-        if let Some(program) = message["executable"].as_str() {
-            self.program = Some(program.into());
+    fn read(&mut self, line: &str) {
+        if let Ok(Artifact { executable: Some(program), .. }) = serde_json::from_str(line) {
+            self.program = Some(program);
+        } else if let Ok(CompilerMessage { message, .. }) = serde_json::from_str(line) {
+            self.errors.extend(message.rendered.filter(|_| message.level.starts_with("error")));
         }
-        let is_error = message["message"]["level"].as_str().is_some_and(|level| level.starts_with("error"));
-        self.errors.extend(message["message"]["rendered"].as_str().filter(|_| is_error).map(str::to_owned));
     }
 
     fn first_errors(&self) -> Option<String> {
@@ -263,7 +263,7 @@ mod tests {
     fn the_first_errors_are_shown_and_no_warnings() {
         let mut build = Build::default();
         let mut add = |level: &str, text: &str| {
-            build.read(&json!({"message": {"level": level, "rendered": text}}));
+            build.read(&json!({"message": {"level": level, "spans": [], "rendered": text}}).to_string());
             build.first_errors()
         };
         assert_eq!(add("warning", "unused\n"), None);

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use plumbing::build_output::{Artifact, CompilerMessage, Diagnostic};
 use plumbing::cargo::{self, Program};
-use serde::Deserialize;
 
 use crate::request::Request;
 use crate::source::Sources;
@@ -17,34 +17,6 @@ const ATTEMPTS_MAX: usize = 24;
 /// dependents apart from the ordinary one, and shares the framework between them.
 const PROFILE: [&str; 3] = ["codegen-units=254", "debug=false", "opt-level=0"];
 
-/// A line of cargo's output.
-#[derive(Deserialize)]
-struct Message {
-    message: Option<Diagnostic>,
-    executable: Option<PathBuf>,
-}
-
-#[derive(Deserialize)]
-struct Diagnostic {
-    level: String,
-    spans: Vec<Span>,
-    rendered: Option<String>,
-}
-
-#[derive(Deserialize)]
-struct Span {
-    file_name: PathBuf,
-    byte_start: usize,
-    is_primary: bool,
-    expansion: Option<Box<Expansion>>,
-}
-
-#[derive(Deserialize)]
-struct Expansion {
-    /// Where the macro is used.
-    span: Span,
-}
-
 /// Builds the copy, and returns the path of the program. Probes that do not compile are dropped from `sources`.
 pub(crate) fn build(request: &Request, sources: &mut Sources) -> Result<PathBuf, String> {
     let mut command = command(request, sources)?;
@@ -53,13 +25,13 @@ pub(crate) fn build(request: &Request, sources: &mut Sources) -> Result<PathBuf,
         copy::write(request, sources)?;
         let output = command.output().map_err(cargo::unstarted)?;
         let lines = output.stdout.split(|byte| *byte == b'\n');
-        let messages = Vec::from_iter(lines.filter_map(|line| serde_json::from_slice::<Message>(line).ok()));
-        let program = messages.iter().rev().find_map(|message| message.executable.clone());
+        let artifacts = lines.clone().filter_map(|line| serde_json::from_slice::<Artifact>(line).ok());
+        let program = artifacts.rev().find_map(|artifact| artifact.executable);
         if let Some(program) = program.filter(|_| output.status.success()) {
             return Ok(program);
         }
 
-        let diagnostics = messages.into_iter().filter_map(|message| message.message);
+        let diagnostics = lines.filter_map(|line| Some(serde_json::from_slice::<CompilerMessage>(line).ok()?.message));
         let errors = Vec::from_iter(diagnostics.filter(|diagnostic| diagnostic.level == "error"));
         let rendered = errors.iter().find_map(|error| error.rendered.clone());
         first_error = rendered.unwrap_or_else(|| String::from_utf8_lossy(&output.stderr).into_owned());
@@ -93,7 +65,7 @@ fn command(request: &Request, sources: &Sources) -> Result<Command, String> {
 fn package_name(folder: &Path) -> Result<String, String> {
     let path = folder.join("Cargo.toml");
     let text = std::fs::read_to_string(&path).unwrap_or_default();
-    let manifest = text.trim_start_matches('\u{feff}').parse::<toml_edit::DocumentMut>().ok();
+    let manifest = text.parse::<toml_edit::DocumentMut>().ok();
     let name = manifest.as_ref().and_then(|manifest| manifest.get("package")?.get("name")?.as_str());
     name.map(str::to_owned).ok_or_else(|| format!("cannot find the name of the package in {}", path.display()))
 }
@@ -116,15 +88,4 @@ fn drop_suspects(sources: &mut Sources, errors: &[Diagnostic]) -> bool {
         source.dropped.extend(suspects);
     }
     has_dropped
-}
-
-impl Span {
-    /// Returns the position of this span in a file, or else that of the macro call which it comes from.
-    fn position_in(&self, path: &str) -> Option<usize> {
-        if self.file_name.ends_with(path) {
-            Some(self.byte_start)
-        } else {
-            self.expansion.as_ref()?.span.position_in(path)
-        }
-    }
 }

@@ -1,4 +1,4 @@
-//! Locates the files that cargo has built.
+//! Locates the files that cargo has built, and defines the types of cargo's JSON messages.
 //!
 //! The layout of a profile's output folder varies between cargo releases, so no code should rely on it. A tool that
 //! starts a build should read the paths from cargo's [`Artifact`] messages, and a running program should call
@@ -54,7 +54,17 @@ pub struct Artifact {
     pub target: Target,
     /// The path of the executable, for a binary, an example or a test.
     pub executable: Option<PathBuf>,
+    /// The settings with which the target was built.
+    pub profile: Profile,
     filenames: Vec<PathBuf>,
+}
+
+/// The settings of one compilation.
+#[derive(Debug, Deserialize)]
+#[non_exhaustive]
+pub struct Profile {
+    /// True if the target was built as a test executable.
+    pub test: bool,
 }
 
 /// A target of a package, such as its library.
@@ -70,6 +80,53 @@ impl Artifact {
     /// Returns the files that the compiler needs to use this target as a dependency. The list is empty for a binary.
     pub fn libraries(&self) -> &[PathBuf] {
         if self.target.crate_types == ["bin"] { &[] } else { &self.filenames }
+    }
+}
+
+/// A line of `cargo --message-format json` with an error or a warning of the compiler.
+#[derive(Debug, Deserialize)]
+#[non_exhaustive]
+pub struct CompilerMessage {
+    /// The error or the warning.
+    pub message: Diagnostic,
+}
+
+/// An error or a warning of the compiler.
+#[derive(Debug, Deserialize)]
+#[non_exhaustive]
+pub struct Diagnostic {
+    /// The severity, such as `warning`, `error` or `error: internal compiler error`.
+    pub level: String,
+    /// The places in the source code that the diagnostic refers to.
+    pub spans: Vec<Span>,
+    /// The text that the compiler would print.
+    pub rendered: Option<String>,
+}
+
+/// A place in the source code.
+#[derive(Debug, Deserialize)]
+pub struct Span {
+    file_name: PathBuf,
+    byte_start: usize,
+    /// True if this is the place of the error itself.
+    pub is_primary: bool,
+    expansion: Option<Box<Expansion>>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Expansion {
+    /// Where the macro is used.
+    span: Span,
+}
+
+impl Span {
+    /// Returns the position of this span in a file, or else that of the macro call which it comes from.
+    pub fn position_in(&self, path: &str) -> Option<usize> {
+        if self.file_name.ends_with(path) {
+            Some(self.byte_start)
+        } else {
+            self.expansion.as_ref()?.span.position_in(path)
+        }
     }
 }
 

@@ -3,9 +3,10 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | [`cargo`] | Lists the workspace's binaries, and builds or runs them through cargo |
-//! | [`build_output`] | Locates the files that cargo has built |
+//! | [`build_output`] | Locates the files that cargo has built, and defines the types of its JSON messages |
 //! | [`build_progress`] | Shows a build's progress on a single line |
 //! | [`commands`] | Lists the subcommands of `lab` and the binary that implements each one |
+//! | [`file_digest`] | Computes the digest of a file that was handed out |
 //! | [`output_file`] | Replaces a file atomically, and checks a path that the user has named |
 //! | [`signals`] | Catches termination signals |
 //! | [`process_status`] | Reads a process's status on Linux |
@@ -18,6 +19,7 @@ pub mod build_output;
 pub mod build_progress;
 pub mod cargo;
 pub mod commands;
+pub mod file_digest;
 pub mod output_file;
 pub mod process_status;
 pub mod run_json;

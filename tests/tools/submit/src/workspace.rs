@@ -97,9 +97,8 @@ impl Workspace {
     }
 }
 
-/// Computes a file's digest as the list of handed-out files records it: FNV-1a of the text, with Unix line endings.
+/// Computes a file's digest as the list of handed-out files records it, with Unix line endings.
 fn digest(file: &Path) -> String {
     let text = fs::read_to_string(file).unwrap_or_default().replace("\r\n", "\n");
-    let add = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
-    format!("{:016x}", text.bytes().fold(0xcbf2_9ce4_8422_2325, add))
+    plumbing::file_digest::digest(text.as_bytes())
 }

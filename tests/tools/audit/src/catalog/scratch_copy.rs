@@ -6,9 +6,9 @@
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 
+use plumbing::build_output::Artifact;
 use plumbing::build_progress::output_with_progress;
 use plumbing::cargo::{self, Program};
-use serde_json::Value;
 
 use super::ASSERTIONS;
 use super::alternative_solutions::{edited_folders, substitute_alternatives};
@@ -168,9 +168,8 @@ pub fn make_edits(files: &mut Files, edits: &[Edit]) -> Result<(), String> {
 
 /// Finds the path of the built `lab` binary in cargo's JSON messages.
 fn program_in(messages: &str) -> Option<PathBuf> {
-    let built = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    let mut programs = built.filter(|built| built["target"]["name"] == PROGRAM);
-    programs.find_map(|built| built["executable"].as_str().map(PathBuf::from))
+    let artifacts = messages.lines().filter_map(|line| serde_json::from_str::<Artifact>(line).ok());
+    artifacts.filter(|artifact| artifact.target.name == PROGRAM).find_map(|artifact| artifact.executable)
 }
 
 #[cfg(test)]
@@ -226,10 +225,17 @@ mod tests {
 
     #[test]
     fn the_path_of_the_program_is_read_from_cargos_messages() {
-        let messages = r#"{"reason":"compiler-artifact","target":{"name":"tests"},"executable":null}
-{"reason":"compiler-artifact","target":{"name":"lab"},"executable":"some/where/lab"}
-{"reason":"build-finished","success":true}"#;
-        assert_eq!(program_in(messages), Some("some/where/lab".into()));
+        let artifact = |name: &str, executable: Option<&str>| {
+            serde_json::json!({
+                "package_id": "tests#0.2.0",
+                "target": {"name": name, "crate_types": ["bin"]},
+                "profile": {"test": false},
+                "filenames": [],
+                "executable": executable,
+            })
+        };
+        let messages = format!("{}\n{}\n{{}}", artifact("tests", None), artifact("lab", Some("some/where/lab")));
+        assert_eq!(program_in(&messages), Some("some/where/lab".into()));
         assert_eq!(program_in("{}"), None);
     }
 }

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::{env, fs, io};
 
 use clap::ValueEnum;
-use plumbing::build_output::build_options;
+use plumbing::build_output::{Artifact, build_options};
 use plumbing::cargo::{self, Program};
 use serde_json::{Value, json};
 
@@ -165,9 +165,9 @@ pub(crate) fn build(root: &Path, own_test: Option<&[String; 2]>, unoptimized: &[
     }
     let messages = output_of(&mut command)?;
     // Cargo also builds a package's binaries along with its integration tests, so filter by the kind of target.
-    let artifacts = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    let mut wanted = artifacts.filter(|artifact| artifact["profile"]["test"] == own_test.is_some());
-    let program = wanted.find_map(|artifact| artifact["executable"].as_str().map(PathBuf::from));
+    let artifacts = messages.lines().filter_map(|line| serde_json::from_str::<Artifact>(line).ok());
+    let mut wanted = artifacts.filter(|artifact| artifact.profile.test == own_test.is_some());
+    let program = wanted.find_map(|artifact| artifact.executable);
     program.ok_or_else(|| "cargo produced no executable".to_owned())
 }
 
