@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use course_config::layout::{self, LABS};
 use course_config::{COURSE_FILE, Course, Lab};
+use walkdir::WalkDir;
 
 use crate::git::tracked;
 use crate::{Starter, archive, manifest_names, optional_crates};
@@ -208,23 +209,31 @@ pub(crate) fn with_lf(bytes: Vec<u8>) -> Vec<u8> {
     }
 }
 
-fn add(root: &Path, path: &Path, files: &mut Files) -> Result<(), String> {
-    let whole = root.join(path);
-    let failed = |error: std::io::Error| format!("{}: {error}", whole.display());
-    if !whole.is_dir() {
-        let bytes = fs::read(&whole).map_err(failed)?;
+fn add(root: &Path, name: &Path, files: &mut Files) -> Result<(), String> {
+    let top = root.join(name);
+    let entries = WalkDir::new(&top).follow_links(true).into_iter();
+    for entry in
+        entries.filter_entry(|entry| entry.depth() == 0 || entry.file_name() != "target" && entry.file_name() != ".git")
+    {
+        let path = match entry {
+            Ok(entry) if entry.file_type().is_dir() => continue,
+            Ok(entry) => entry.into_path(),
+            // Skip dangling symbolic links, which some editors use as lock files.
+            Err(error) if error.depth() > 0 && error.path().is_some_and(|path| !path.exists()) => continue,
+            Err(error) => {
+                let cause = error.io_error().map_or(error.to_string(), ToString::to_string);
+                return Err(format!("{}: {cause}", error.path().unwrap_or(&top).display()));
+            }
+        };
+        let bytes = fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
         // Without symbolic link support, as on Windows, git checks out a link as a file containing the target's path.
         let target = str::from_utf8(&bytes).ok().filter(|text| text.starts_with("../") && !text.contains('\n'));
-        let linked = target.and_then(|target| fs::read(whole.parent()?.join(target)).ok());
-        files.insert(with_slashes(path).into(), with_lf(linked.unwrap_or(bytes)));
-        return Ok(());
-    }
-    for entry in fs::read_dir(&whole).map_err(failed)? {
-        let name = entry.map_err(failed)?.file_name();
-        // `exists` skips dangling symbolic links, which some editors use as lock files.
-        if name != "target" && name != ".git" && whole.join(&name).exists() {
-            add(root, &path.join(name), files)?;
-        }
+        let linked = target.and_then(|target| fs::read(path.parent()?.join(target)).ok());
+        let below = path.strip_prefix(&top).expect("the walk stays below its top");
+        files.insert(
+            with_slashes(&PathBuf::from_iter(name.iter().chain(below))).into(),
+            with_lf(linked.unwrap_or(bytes)),
+        );
     }
     Ok(())
 }

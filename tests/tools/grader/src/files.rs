@@ -34,6 +34,12 @@ pub(crate) fn create_private_folder(path: &Path) -> Result<(), String> {
     builder.recursive(true).create(path).map_err(at(path))
 }
 
+/// Replaces a file atomically, so that readers never see a partial file, even if several shards write it concurrently.
+pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), String> {
+    let written = plumbing::output_file::replace(path, |to| to.write_all(bytes));
+    written.map_err(|error| format!("cannot write {}: {error}", path.display()))
+}
+
 pub(crate) fn remove_folder(path: &Path) -> Result<(), String> {
     match fs::remove_dir_all(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(at(path)(error)),

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use course_config::{COURSE_FILE, Course};
+use walkdir::{DirEntry, WalkDir};
 
 /// The minimum time between two scans of the files.
 const INTERVAL: Duration = Duration::from_millis(100);
@@ -65,16 +66,13 @@ impl Saves {
 
 /// Reads the Rust and TOML files at or below `paths`, skipping hidden files such as editors' lock files.
 fn read(paths: &[PathBuf]) -> Contents {
-    let (mut contents, mut paths) = (Contents::new(), paths.to_vec());
-    while let Some(path) = paths.pop() {
-        if path.extension().is_some_and(|extension| extension == "rs" || extension == "toml") {
-            contents.extend(fs::read(&path).map(|bytes| (path, bytes)));
-        } else if let Ok(entries) = fs::read_dir(&path) {
-            let visible = entries.flatten().filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
-            paths.extend(visible.map(|entry| entry.path()));
-        }
-    }
-    contents
+    let is_visible = |entry: &DirEntry| !entry.file_name().as_encoded_bytes().starts_with(b".");
+    let entries =
+        paths.iter().flat_map(|path| WalkDir::new(path).follow_links(true).into_iter().filter_entry(is_visible));
+    let paths = entries.flatten().map(DirEntry::into_path);
+    let sources =
+        paths.filter(|path| path.extension().is_some_and(|extension| extension == "rs" || extension == "toml"));
+    sources.filter_map(|path| fs::read(&path).ok().map(|bytes| (path, bytes))).collect()
 }
 
 #[cfg(test)]

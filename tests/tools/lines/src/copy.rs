@@ -8,6 +8,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
+use walkdir::WalkDir;
+
 use crate::probe::Index;
 use crate::request::Request;
 use crate::source::{Source, Sources};
@@ -50,21 +52,12 @@ pub(crate) fn write(request: &Request, sources: &Sources) -> Result<(), String> 
 
 /// Lists the files at the top of a crate and in its `src`, as paths from `root`. Hidden files are skipped.
 fn files_of(root: &Path, folder: &str) -> BTreeSet<PathBuf> {
-    let src = Path::new(folder).join("src");
-    let mut files = BTreeSet::new();
-    let mut folders = vec![PathBuf::from(folder)];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(root.join(&folder)).into_iter().flatten().flatten() {
-            let path = folder.join(entry.file_name());
-            match entry.path() {
-                _ if entry.file_name().as_encoded_bytes().starts_with(b".") => {}
-                found if found.is_dir() && path.starts_with(&src) => folders.push(path),
-                found if found.is_file() => _ = files.insert(path),
-                _ => {}
-            }
-        }
-    }
-    files
+    let entries = WalkDir::new(root.join(folder)).follow_links(true).min_depth(1).into_iter().filter_entry(|entry| {
+        let is_other_folder = entry.depth() == 1 && entry.file_type().is_dir() && entry.file_name() != "src";
+        !is_other_folder && !entry.file_name().as_encoded_bytes().starts_with(b".")
+    });
+    let files = entries.flatten().filter(|entry| entry.file_type().is_file());
+    files.filter_map(|file| Some(file.path().strip_prefix(root).ok()?.to_owned())).collect()
 }
 
 /// Lists the files of the workspace whose relative paths are string literals in `source`, as in `include_str!`.

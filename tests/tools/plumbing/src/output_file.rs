@@ -3,8 +3,11 @@
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
 
+use tempfile::NamedTempFile;
+
+/// The start of the name of a draft, which [`replace`] writes beside the file that it replaces.
+pub const DRAFT_PREFIX: &str = ".lab-draft-";
 /// How many bytes at the start of a file are used to recognize its kind.
 const HEAD_BYTES: u64 = 4096;
 
@@ -67,8 +70,7 @@ impl OutputFile {
                 ));
             }
         } else {
-            let draft = draft_of(&output.path);
-            File::create(&draft).and_then(|_| fs::remove_file(&draft)).map_err(|error| output.failed(&error))?;
+            draft_of(&path).map_err(|error| output.failed(&error))?;
         }
         Ok(output)
     }
@@ -130,26 +132,25 @@ impl OutputFile {
 ///
 /// If `write` or the file system fails.
 pub fn replace(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
-    static TURN: Mutex<()> = Mutex::new(());
-    let _turn = TURN.lock(); // The threads of a process share the draft's name.
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    let draft = draft_of(path);
-    let _ = fs::remove_file(&draft);
-    let Ok(file) = File::create_new(&draft) else {
+    let Ok(draft) = draft_of(path) else {
         let mut contents = Vec::new();
         write(&mut contents)?;
         return fs::write(path, contents);
     };
-    let replaced = fill(file, write).and_then(|()| {
-        path.metadata().map_or(Ok(()), |old| fs::set_permissions(&draft, old.permissions()))?;
-        fs::rename(&draft, resolved(path)).or_else(|_| fs::write(path, fs::read(&draft)?))
-    });
-    let _ = fs::remove_file(&draft);
-    replaced
+    fill(draft.as_file(), write)?;
+    path.metadata().map_or(Ok(()), |old| draft.as_file().set_permissions(old.permissions()))?;
+    // Renaming fails for a file that is mounted on its own, as in a container.
+    draft.persist(resolved(path)).map(drop).or_else(|failed| fs::write(path, fs::read(failed.file)?))
 }
 
-fn draft_of(path: &Path) -> PathBuf {
-    resolved(path).with_file_name(format!(".lab-{}.new", std::process::id()))
+/// Creates an empty file beside the target of `path`. The file is deleted when it is dropped.
+fn draft_of(path: &Path) -> io::Result<NamedTempFile> {
+    let target = resolved(path);
+    // `make_in` lets the umask set the permissions. An ordinary temporary file would be private to this user.
+    tempfile::Builder::new()
+        .prefix(DRAFT_PREFIX)
+        .make_in(target.parent().unwrap_or(&target), |draft| File::create_new(draft))
 }
 
 fn fill(to: impl Write, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {

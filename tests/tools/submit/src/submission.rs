@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{MAIN_SEPARATOR, Path};
 
 use course_config::SubmissionRules;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use rawzip::time::UtcDateTime;
 use rawzip::{CompressionMethod, ZipArchiveWriter};
+use walkdir::WalkDir;
 
 use crate::workspace::Workspace;
 
@@ -86,26 +87,36 @@ impl Submission {
     }
 }
 
-/// Adds the size of each file at or below `path` to `sizes`, skipping hidden files and editor backups.
-fn list(root: &Path, path: &str, sizes: &mut BTreeMap<String, u64>, errors: &mut Vec<String>) -> Result<(), String> {
-    let failed = |error: io::Error| format!("{path}: {error}");
-    let metadata = fs::symlink_metadata(root.join(path)).map_err(failed)?;
-    if metadata.is_file() {
-        sizes.insert(path.to_owned(), metadata.len());
-    } else if metadata.is_dir() {
-        for entry in fs::read_dir(root.join(path)).map_err(failed)? {
-            let name = entry.map_err(failed)?.file_name();
-            match name.to_str().filter(|name| !name.contains(|char: char| char.is_control() || char == '\\')) {
-                Some(name) if name.starts_with(['.', '#']) || name.ends_with('~') => {}
-                Some(name) => list(root, &format!("{path}/{name}"), sizes, errors)?,
-                None => errors.push(format!(
-                    "the file name {name:?} in {path} cannot be stored in a zip archive; rename the file"
-                )),
+/// Adds the size of each file below `folder` to `sizes`, skipping hidden files and editor backups.
+fn list(root: &Path, folder: &str, sizes: &mut BTreeMap<String, u64>, errors: &mut Vec<String>) -> Result<(), String> {
+    let shown = |path: &Path| path.strip_prefix(root).unwrap_or(path).to_string_lossy().replace(MAIN_SEPARATOR, "/");
+    let failed = |error: walkdir::Error| {
+        let path = error.path().map_or(folder.to_owned(), shown);
+        format!("{path}: {}", error.io_error().map_or(error.to_string(), io::Error::to_string))
+    };
+    let mut entries = WalkDir::new(root.join(folder)).follow_root_links(false).into_iter();
+    while let Some(entry) = entries.next().transpose().map_err(failed)? {
+        let path = shown(entry.path());
+        let kind = entry.file_type();
+        match entry.file_name().to_str().filter(|name| !name.contains(|char: char| char.is_control() || char == '\\')) {
+            None => errors.push(format!(
+                "the file name {:?} in {} cannot be stored in a zip archive; rename the file",
+                entry.file_name(),
+                entry.path().parent().map_or(String::new(), shown)
+            )),
+            Some(name) if name.starts_with(['.', '#']) || name.ends_with('~') => {}
+            Some(_) if kind.is_dir() => continue,
+            Some(_) if kind.is_file() => _ = sizes.insert(path, entry.metadata().map_err(failed)?.len()),
+            Some(_) => {
+                let kind = if kind.is_symlink() { "a link" } else { "not a regular file" };
+                errors.push(format!(
+                    "{path} is {kind} and cannot be submitted; replace it with a regular copy of the file"
+                ));
             }
         }
-    } else {
-        let kind = if metadata.is_symlink() { "a link" } else { "not a regular file" };
-        errors.push(format!("{path} is {kind} and cannot be submitted; replace it with a regular copy of the file"));
+        if kind.is_dir() {
+            entries.skip_current_dir();
+        }
     }
     Ok(())
 }

@@ -8,7 +8,6 @@
 mod canvas;
 mod class_page;
 mod feedback;
-mod files;
 mod import;
 mod json;
 mod junit;
@@ -34,6 +33,7 @@ use starter::Files;
 use self::import::{Import, Roster};
 use self::settings::{Settings, Sheet};
 use crate::class::STUDENTS;
+use crate::files;
 use crate::grade::{Assignment, Grade};
 use crate::status::Status;
 use crate::submission::Account;
@@ -94,7 +94,7 @@ impl ResultOptions {
         self.protect_inputs(out, &names)?;
         settings.write(out)?;
         for (name, bytes) in &results {
-            files::replace(&out.join(name), bytes, out)?;
+            files::replace(&out.join(name), bytes)?;
         }
 
         table += &format!("\nWritten to {}: {}\n", out.display(), names.join(", "));

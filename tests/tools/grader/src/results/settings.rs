@@ -9,7 +9,8 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::import::{Platform, Roster};
-use super::{canvas, files, moodle, sheet, text};
+use super::{canvas, moodle, sheet, text};
+use crate::files;
 
 const FILE: &str = "result-settings.json";
 /// The format version. Increment it when an older program would misread a newer file.
@@ -67,7 +68,7 @@ impl Settings {
 
     pub(super) fn write(&self, out: &Path) -> Result<(), String> {
         let text = serde_json::to_string(self).expect("text and finite numbers are valid JSON");
-        files::replace(&out.join(FILE), text.as_bytes(), out)
+        files::replace(&out.join(FILE), text.as_bytes())
     }
 
     pub(super) fn roster(&self) -> Option<&Roster> {

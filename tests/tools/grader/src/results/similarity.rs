@@ -8,9 +8,12 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Component, Path, PathBuf};
 
+use plumbing::output_file::DRAFT_PREFIX;
 use starter::Files;
+use walkdir::{DirEntry, WalkDir};
 
-use super::{files, text};
+use super::text;
+use crate::files;
 
 /// Writes `sources` both as `folder` and as the single file `joined`. Both paths are relative to `out/similarity`.
 pub(super) fn export(out: &Path, folder: &str, joined: &str, sources: &Files) -> Result<(), String> {
@@ -35,7 +38,7 @@ pub(super) fn export(out: &Path, folder: &str, joined: &str, sources: &Files) ->
     for path in [folder, joined] {
         remove_others(&path, &wanted).map_err(|error| format!("cannot replace {}: {error}", path.display()))?;
     }
-    wanted.iter().try_for_each(|(path, source)| files::replace(path, source.as_bytes(), root))
+    wanted.iter().try_for_each(|(path, source)| files::replace(path, source.as_bytes()))
 }
 
 /// Fails unless `path` is a relative path that stays inside the folder that it is joined to.
@@ -46,15 +49,21 @@ pub(super) fn check_relative(path: &Path) -> Result<(), String> {
     Err(format!("{path:?} is not a path inside the export"))
 }
 
-/// Removes everything at or below `path` except the `wanted` files and their parent folders. Links are not followed.
+/// Removes everything at or below `path` except the `wanted` files, their parent folders and the drafts of other shards.
+/// Links are removed, and not followed.
 fn remove_others(path: &Path, wanted: &BTreeMap<PathBuf, String>) -> io::Result<()> {
-    let remove = || match fs::symlink_metadata(path)?.is_dir() {
-        true if wanted.keys().any(|file| file != path && file.starts_with(path)) => {
-            fs::read_dir(path)?.try_for_each(|entry| remove_others(&entry?.path(), wanted))
+    let remove = |entry: DirEntry| {
+        let path = entry.path();
+        let is_draft = entry.file_name().to_string_lossy().starts_with(DRAFT_PREFIX);
+        match entry.file_type() {
+            kind if kind.is_dir() && wanted.keys().any(|file| file != path && file.starts_with(path)) => Ok(()),
+            kind if kind.is_dir() => fs::remove_dir_all(path),
+            kind if kind.is_file() && (is_draft || wanted.contains_key(path)) => Ok(()),
+            _ => fs::remove_file(path),
         }
-        true => fs::remove_dir_all(path),
-        false if wanted.contains_key(path) => Ok(()),
-        false => fs::remove_file(path),
     };
-    remove().or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
+    let entries = WalkDir::new(path).follow_root_links(false).contents_first(true).into_iter();
+    let mut errors = entries.filter_map(|entry| entry.map_err(io::Error::from).and_then(remove).err());
+    // Another shard may have removed an entry already.
+    errors.find(|error| error.kind() != ErrorKind::NotFound).map_or(Ok(()), Err)
 }

@@ -4,11 +4,12 @@
 //! always current.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use course_config::layout::lab_folders;
 use grading::suites;
 use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
+use walkdir::{DirEntry, WalkDir};
 
 /// The folder of the adversary and swarm tests of the Raft-based labs.
 const SHARED_TESTS: &str = "tests/framework/grading/src/suites";
@@ -49,7 +50,7 @@ impl TestSource {
         let of_users = of_users.flat_map(|package| ["tests", "src"].map(|folder| format!("{package}/{folder}")));
         let mut folders = of_labs.chain([SHARED_TESTS.to_owned()]).chain(of_users);
         folders.find_map(|folder| {
-            let texts = read_below(root, Path::new(&folder));
+            let texts = read_below(root, &folder);
             texts.iter().any(|(_, text)| text.contains(name)).then(|| Self::in_files(&texts, name))?
         })
     }
@@ -84,17 +85,16 @@ impl TestSource {
     }
 }
 
-/// Returns the path and the text of each Rust file at or below `path`, which is relative to `root`.
-fn read_below(root: &Path, path: &Path) -> Vec<(String, String)> {
-    if path.extension().is_some_and(|extension| extension == "rs") {
-        let text = labsim::text::decode_lossy(&fs::read(root.join(path)).unwrap_or_default());
-        return vec![(path.to_string_lossy().replace('\\', "/"), text)];
-    }
-    let entries = fs::read_dir(root.join(path)).into_iter().flatten().flatten();
-    let entries = entries.filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()));
-    let mut paths: Vec<PathBuf> = entries.map(|entry| path.join(entry.file_name())).collect();
-    paths.sort();
-    paths.iter().flat_map(|path| read_below(root, path)).collect()
+/// Returns the path and the text of each Rust file below `folder`, which is relative to `root`. Links are skipped.
+fn read_below(root: &Path, folder: &str) -> Vec<(String, String)> {
+    let entries = WalkDir::new(root.join(folder)).sort_by_file_name().into_iter().flatten();
+    let files = entries.filter(|entry| entry.file_type().is_file()).map(DirEntry::into_path);
+    let sources = files.filter(|path| path.extension().is_some_and(|extension| extension == "rs"));
+    let texts = sources.filter_map(|path| {
+        let name = path.strip_prefix(root).ok()?.to_string_lossy().replace('\\', "/");
+        Some((name, labsim::text::decode_lossy(&fs::read(&path).ok()?)))
+    });
+    texts.collect()
 }
 
 /// The name of a function or macro, and the arguments of one of its calls.

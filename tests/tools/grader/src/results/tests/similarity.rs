@@ -60,6 +60,19 @@ fn an_export_stays_in_its_folder() {
 }
 
 #[test]
+#[cfg(unix)]
+fn an_export_replaces_a_link_and_leaves_its_target_alone() {
+    let out = tempfile::tempdir().unwrap();
+    export_sources(out.path(), "bob", &files(&[("lib.rs", b"bob")])).unwrap();
+    let export = out.path().join("similarity");
+    std::os::unix::fs::symlink("bob", export.join("folders/ada")).unwrap();
+    std::os::unix::fs::symlink("bob.rs", export.join("joined/ada.rs")).unwrap();
+    export_sources(out.path(), "ada", &files(&[("lib.rs", b"ada")])).unwrap();
+    assert_eq!(fs::read_to_string(export.join("folders/bob/lib.rs")).unwrap(), "bob");
+    assert_eq!(fs::read_to_string(export.join("joined/bob.rs")).unwrap(), "// ---- lib.rs\nbob\n\n");
+}
+
+#[test]
 fn shards_export_the_skeleton_concurrently() {
     let out = tempfile::tempdir().unwrap();
     export_skeleton(out.path(), &files(&[("old/src/lib.rs", b"")])).unwrap();
