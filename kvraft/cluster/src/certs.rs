@@ -79,7 +79,7 @@ mod folder {
 
     fn text(path: &Path) -> Result<String> {
         let unreadable = || format!("cannot read {}", path.display());
-        labsim::text::decode(fs::read(path).with_context(unreadable)?).with_context(unreadable)
+        labsim::text::decode(&fs::read(path).with_context(unreadable)?).with_context(unreadable)
     }
 
     pub(super) fn read(dir: &Path, role: Role) -> Result<Host> {

@@ -85,7 +85,7 @@ impl Identity {
     fn parse(file: &[u8], folder: &Path) -> Result<Self> {
         let shown = folder.display();
         let unreadable = || format!("{shown} is not a server's data folder");
-        let text = labsim::text::decode(file.to_vec()).with_context(unreadable)?;
+        let text = labsim::text::decode(file).with_context(unreadable)?;
         let (version, identity): (u64, serde_json::Value) = serde_json::from_str(&text).with_context(unreadable)?;
         ensure!(
             version <= VERSION,

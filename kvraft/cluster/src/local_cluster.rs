@@ -142,8 +142,7 @@ impl Up {
             }
             TryLockError::Error(error) => anyhow!("cannot lock {PLAN}: {error}; use a folder on a local disk"),
         })?;
-        let (text, _) = labsim::text::reader(&file)?;
-        let plan: serde_json::Value = serde_json::from_reader(text)
+        let plan: serde_json::Value = serde_json::from_reader(labsim::text::reader(&file))
             .context("the folder's up.json is damaged; correct it, or start each server with `serve --dir`")?;
         let plan = serde_json::from_value(plan)
             .ok()

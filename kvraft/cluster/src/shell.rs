@@ -45,8 +45,9 @@ pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
     if is_interactive {
         say("try: put x 1, get x, status, stop S0, kill S0, member add, member remove S0, help, quit")?;
     }
-    // Finding the encoding would wait for the first line, before the prompt is shown.
-    let input = if is_interactive { Box::new(stdin().lock()) } else { labsim::text::reader(stdin())?.0 };
+    // Looking for a byte order mark would wait for more input after an empty line.
+    let input: Box<dyn BufRead> =
+        if is_interactive { Box::new(stdin().lock()) } else { Box::new(labsim::text::reader(stdin())) };
     let mut lines = input.split(b'\n');
     loop {
         if is_interactive {
@@ -56,6 +57,7 @@ pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
         // In a script, a quoted string may span several lines. Join them so that they are not run as commands.
         while !is_interactive && shlex::bytes::split(&line).is_none() {
             let Some(more) = lines.next().transpose()? else { break };
+            line.pop_if(|last| *last == b'\r');
             line.push(b'\n');
             line.extend(more);
             ensure!(
@@ -78,7 +80,7 @@ pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
 fn parse(line: &[u8]) -> Result<Option<Line>> {
     let line = std::str::from_utf8(line)
         .ok()
-        .filter(|line| !line.contains('\0'))
+        .filter(|line| !line.contains(['\0', char::REPLACEMENT_CHARACTER]))
         .context("a line is not valid UTF-8 text; save the script as UTF-8")?;
     let words =
         shlex::split(line.trim_start_matches('\u{feff}').trim_end_matches('\r')).context("missing closing quote")?;

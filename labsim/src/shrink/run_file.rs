@@ -226,7 +226,10 @@ impl RunFile {
                      use the release that wrote it, or a later one"
                 ));
             }
-            None => return Err(format!("line {number}: not a saved run; expected `{FIRST_LINE}{VERSION}`")),
+            None => {
+                let error = format!("line {number}: not a saved run; expected `{FIRST_LINE}{VERSION}`");
+                return Err(text::with_encoding_advice(error, first));
+            }
         }
 
         // A field starts with a letter, whereas a decision starts with its time.
@@ -238,7 +241,7 @@ impl RunFile {
                 Some((key, value)) => file.read_field(key, value.trim()).map(|()| keys.push(key)),
                 None => decision(line).map(|decision| file.story.push(decision)),
             };
-            read.map_err(|error| format!("line {number}: {error}"))?;
+            read.map_err(|error| text::with_encoding_advice(format!("line {number}: {error}"), line))?;
         }
         if let Some(key) = ["test", "seed"].iter().find(|key| !keys.contains(key)) {
             return Err(format!("end of file: the `{key}: ..` line is missing"));

@@ -40,7 +40,8 @@ fn version_1_is_read_as_any_editor_saves_it() {
     let file = tempfile::NamedTempFile::new().unwrap();
     for (mark, end) in [("", "\n"), ("\u{feff}", " \r\n"), ("# mine\r", "\r")] {
         let text = mark.to_owned() + &VERSION_1.replace('\n', end);
-        let wide = |bytes: fn(u16) -> [u8; 2]| Vec::from_iter(text.encode_utf16().flat_map(bytes));
+        let marked = format!("\u{feff}{}", text.trim_start_matches('\u{feff}'));
+        let wide = |bytes: fn(u16) -> [u8; 2]| Vec::from_iter(marked.encode_utf16().flat_map(bytes));
         for bytes in [text.clone().into_bytes(), wide(u16::to_le_bytes), wide(u16::to_be_bytes)] {
             std::fs::write(&file, bytes).unwrap();
             assert!(RunFile::is_at(file.path()));

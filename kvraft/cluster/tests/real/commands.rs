@@ -17,8 +17,8 @@ fn the_readme_session_works_and_its_data_persists() {
     has(&output, "S3 was added; the members are S1, S2, S3\n");
 
     std::fs::remove_dir_all(folder.path().join("S0.removed")).unwrap();
-    let output =
-        up("\u{feff}append greeting ' $wörld\nquit\n'\r\nkill S9\r\nmember remove S9\r\nget greeting\r\n").unwrap_err();
+    let output = up("\u{feff}append greeting ' $wörld\r\nquit\n'\r\nkill S9\r\nmember remove S9\r\nget greeting\r\n")
+        .unwrap_err();
     ["ok\nhello $wörld\nquit\n", "there is no S9", "2 of the commands failed"]
         .iter()
         .for_each(|part| has(&output, part));

@@ -30,6 +30,7 @@ use self::call_return_matching::{Event, Kind, Operations};
 use self::edn::{Notation, Reader};
 use self::edn_value::Value;
 pub use self::text_decoding::decode;
+use self::text_decoding::text::with_encoding_advice;
 use linear::{Clock, Model, Operation, abbreviated, quoted};
 
 /// The error for a file that cannot be read as a history.
@@ -86,7 +87,10 @@ pub fn read(text: &str, may_pair: bool) -> Result<History, Malformed> {
     }
     match done {
         Ok(()) => Ok(operations.finish()),
-        Err(message) => Err(Malformed { line: operations.line, message }),
+        Err(message) => {
+            let line = text.lines().nth(operations.line.saturating_sub(1) as usize).unwrap_or_default();
+            Err(Malformed { line: operations.line, message: with_encoding_advice(message, line) })
+        }
     }
 }
 

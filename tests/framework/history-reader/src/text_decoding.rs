@@ -2,7 +2,7 @@
 
 #[path = "../../../../labsim/src/base/text.rs"]
 #[allow(dead_code, unreachable_pub, reason = "the file is a public module of labsim")]
-mod text;
+pub(crate) mod text;
 
 use super::Malformed;
 
@@ -25,6 +25,7 @@ pub fn decode(bytes: Vec<u8>) -> Result<String, Malformed> {
     if let Some((_, what)) = BINARY.iter().find(|(start, _)| bytes.starts_with(start)) {
         return Err(Malformed::file(what));
     }
-    let decoded = text::decode(bytes).map_err(|error| Malformed { line: error.line, message: error.message })?;
+    let decoded = text::decode(&bytes)
+        .map_err(|error| Malformed { line: error.line, message: text::Undecodable::MESSAGE.to_owned() })?;
     Ok(text::unquoted(decoded))
 }

@@ -5,7 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::words::{Words, printable};
+use crate::words::{UNDECODED, Words, printable};
 use crate::{Action, Change, Event, Link, Moment, Network, Part, Phase, Repeat, Rpc, Script, Setting, Step, Target};
 use crate::{StateField, ThreadStall, Threads};
 
@@ -97,7 +97,13 @@ impl FromStr for Script {
         }
         let text = text.replace("\r\n", "\n");
         let lines: Vec<&str> = text.split(['\n', '\r']).collect();
-        let in_line = |line: usize, message| ParseError { line, text: printable(lines[line - 1].trim(), 200), message };
+        let in_line = |line: usize, mut message: String| {
+            let text = lines[line - 1].trim();
+            if text.split('#').next().is_some_and(|statement| statement.contains(UNDECODED)) {
+                message += "; save the file as UTF-8";
+            }
+            ParseError { line, text: printable(text, 200), message }
+        };
         let (mut script, mut names) = (Self::default(), BTreeSet::new());
         let mut setting_lines = Vec::new();
         for (line, text) in (1..).zip(&lines) {
@@ -241,7 +247,7 @@ fn rpc(words: &mut Words<'_>) -> Result<Rpc, String> {
             // Quotation marks distinguish a method name from a keyword, as in `"Heartbeat"`.
             let word = words.next(wanted)?;
             let name = QUOTES.iter().find_map(|quote| word.strip_prefix(*quote)?.strip_suffix(*quote)).unwrap_or(word);
-            Ok(Rpc::Named(printable(name, 200)))
+            Ok(Rpc::Named(name_in_program(name)?))
         }
     }
 }
@@ -329,7 +335,7 @@ fn thread_stall(words: &mut Words<'_>, mut threads: Threads) -> Result<ThreadSta
     let server = words.target()?;
     if threads == Threads::Next && words.take("named") {
         let name = words.next("the name of a thread, as in `stall a thread of S0 named start`")?;
-        threads = Threads::Named(printable(name, 200));
+        threads = Threads::Named(name_in_program(name)?);
     }
     let until = words.clause("until", |words| {
         let known = StateField::WORDS.map(|(word, _)| word);
@@ -403,4 +409,10 @@ fn network(words: &mut Words<'_>) -> Result<Network, String> {
         }
     }
     Ok(network)
+}
+
+/// Checks the name of an RPC or a thread. With a letter that could not be decoded, it would never match.
+fn name_in_program(name: &str) -> Result<String, String> {
+    let name = printable(name, 200);
+    if name.contains(UNDECODED) { Err(format!("`{name}` contains an unreadable character")) } else { Ok(name) }
 }

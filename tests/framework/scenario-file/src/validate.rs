@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::words::UNDECODED;
 use crate::words::{nearest, quoted};
 use crate::{Action, Change, Event, Moment, Part, Phase, Repeat, Script, Setting, Step, Target};
 
@@ -42,7 +43,7 @@ impl Script {
     pub(crate) fn check_step(&self, step: &Step, names: &mut BTreeSet<String>) -> Result<(), String> {
         let (mut moment, mut waits) = (None, true);
         match step {
-            Step::WaitForLeader { name, .. } => names.extend(name.clone()),
+            Step::WaitForLeader { name, .. } => name.iter().try_for_each(|name| define(name, names))?,
             Step::On(repeat, own, _) => (moment, waits) = (Some(own), *repeat == Repeat::Until),
             Step::Wait(_) | Step::Do(_) => {}
         }
@@ -166,10 +167,18 @@ impl Script {
                 Err("the test performs its own checks; remove either this action or the `test` line".to_owned())
             }
             Action::Name(_, name) => {
-                names.insert(name.clone());
+                define(name, names)?;
                 Ok(())
             }
             _ => self.check_part(action.part()),
         }
     }
+}
+
+/// Adds a server name to `names`. A name may be defined again, unless two different names may have been decoded as one.
+fn define(name: &str, names: &mut BTreeSet<String>) -> Result<(), String> {
+    if !names.insert(name.to_owned()) && name.contains(UNDECODED) {
+        return Err(format!("`{name}` cannot be told apart from an earlier name"));
+    }
+    Ok(())
 }

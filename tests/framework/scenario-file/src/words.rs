@@ -13,6 +13,8 @@ const MARKS: [char; 3] = [':', ',', '|'];
 const ALIKE: f64 = 0.8;
 /// The maximum number of characters of a mistyped word that an error message quotes.
 const QUOTED_MAX: usize = 40;
+/// What is left of a letter in a legacy encoding, once the file is decoded.
+pub(crate) const UNDECODED: char = char::REPLACEMENT_CHARACTER;
 
 /// The unread words of one line. Its methods return errors as messages for the file's author.
 #[derive(Clone)]
@@ -190,7 +192,8 @@ fn is_space(char: char) -> bool {
 }
 
 fn is_name(word: &str) -> bool {
-    word.starts_with(char::is_uppercase) && word.chars().all(|char| char.is_alphanumeric() || char == '_')
+    word.starts_with(|char: char| char.is_uppercase() || char == UNDECODED)
+        && word.chars().all(|char| char.is_alphanumeric() || char == '_' || char == UNDECODED)
 }
 
 /// Truncates `text` to `most` characters and replaces its control characters, so that it is safe to print.

@@ -106,7 +106,6 @@ fn a_value_that_is_nested_too_deeply_is_rejected() {
 fn text_is_read_as_editors_save_it() {
     let text = "; Müller 🦀\n{:process 0,\n\n :type :invoke, :f :write, :value \"Mü\nller 🦀\"}\n{:process 0 :type :ok :f :write}\n";
     let utf16 = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
-    let utf32 = |unit: fn(u32) -> [u8; 4]| text.chars().flat_map(|char| unit(char.into())).collect::<Vec<u8>>();
     let expected = read(text, true).expect("it is right");
     let lines = |end: &str| text.replace('\n', end).into_bytes();
     for (name, bytes) in [
@@ -114,11 +113,6 @@ fn text_is_read_as_editors_save_it() {
         ("UTF-8 with a mark", [b"\xef\xbb\xbf", text.as_bytes()].concat()),
         ("UTF-16 LE", [b"\xff\xfe", &utf16(u16::to_le_bytes)[..]].concat()),
         ("UTF-16 BE", [b"\xfe\xff", &utf16(u16::to_be_bytes)[..]].concat()),
-        ("UTF-16 LE without a mark", utf16(u16::to_le_bytes)),
-        ("UTF-16 BE without a mark", utf16(u16::to_be_bytes)),
-        ("UTF-32 LE", [b"\xff\xfe\0\0", &utf32(u32::to_le_bytes)[..]].concat()),
-        ("UTF-32 BE", [b"\0\0\xfe\xff", &utf32(u32::to_be_bytes)[..]].concat()),
-        ("UTF-32 LE without a mark", utf32(u32::to_le_bytes)),
         ("Windows line ends", lines("\r\n")),
         ("old Mac line ends", lines("\r")),
     ] {
@@ -130,18 +124,14 @@ fn text_is_read_as_editors_save_it() {
 #[test]
 fn bytes_that_are_no_text_are_named() {
     for (bytes, message) in [
-        (
-            &b"0\n\r\n\r0 M\xfcller"[..],
-            "line 4: expected UTF-8 text, found the byte FC: the file is damaged or uses a legacy encoding",
-        ),
-        (b"\xfc", "line 1: expected UTF-8 text, found the byte FC"),
-        (b"0\r\xfc", "line 2: expected UTF-8 text, found the byte FC"),
+        (&b"0\n\r\n\r0 M\xfcller"[..], "line 4: expected UTF-8 text: the file is damaged or uses a legacy encoding"),
+        (b"\xfc", "line 1: expected UTF-8 text"),
+        (b"0\r\xfc", "line 2: expected UTF-8 text"),
         (b"\x1f\x8b\x08\0", "is compressed: decompress it with `gzip -dc FILE | cargo lab history -`"),
         (b"PK\x03\x04", "is an archive"),
         (b"JEPSEN\0\0", "is a binary Jepsen test file: use the history.edn in the same folder"),
-        (b"\xff\xfe0\0:", "is damaged: it starts as UTF-16 but contains invalid data"),
-        (b"0\0\0\xd8", "is damaged: it starts as UTF-16 but contains invalid data"),
-        (b"\xff\xfe\0\0\0\0\0\x01", "is damaged: it starts as UTF-32 but contains invalid data"),
+        (b"\xff\xfe0\0:", "line 1: expected UTF-8 text: the file is damaged"),
+        (b"\xff\xfe\n\0\0\xd80\0", "line 2: expected UTF-8 text: the file is damaged"),
     ] {
         let malformed = decode(bytes.to_vec()).expect_err(message).to_string();
         assert!(malformed.starts_with(message), "{malformed}");

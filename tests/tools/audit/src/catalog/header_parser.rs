@@ -55,8 +55,10 @@ pub(crate) fn read_all<T>(
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
         let shown = path.strip_prefix(workspace).unwrap_or(path).display();
         let bytes = fs::read(path).map_err(|error| error.to_string());
-        let text = bytes.and_then(|bytes| text::decode(bytes).map_err(|error| error.to_string())).map(text::unquoted);
-        text.and_then(|text| parse(&name, &text)).map_err(|error| format!("{shown}: {error}"))
+        let text = bytes.and_then(|bytes| text::decode(&bytes).map_err(|error| error.to_string())).map(text::unquoted);
+        let parsed =
+            text.and_then(|text| parse(&name, &text).map_err(|error| text::with_encoding_advice(error, &text)));
+        parsed.map_err(|error| format!("{shown}: {error}"))
     };
     paths.iter().map(read).collect()
 }

@@ -15,11 +15,17 @@ const HISTORY: &str = "{:process 0 :type :invoke :f :get :key \"a\" :value nil}\
                        {:process 0 :type :ok :f :get :key \"a\" :value \"\"}\n";
 const SCENARIO: &str = "part 2a\nseed 0\nwhen a server sends \"RequestVote\": drop\nwait 1s\n";
 
-/// Returns `text` in UTF-8 and UTF-16LE with a BOM and CRLF, in UTF-16BE, and with leading blank lines.
-fn encodings(text: &str) -> [Vec<u8>; 4] {
-    let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
-    let utf16 = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    [windows.into(), utf16, text.encode_utf16().flat_map(u16::to_be_bytes).collect(), format!("\n\n{text}").into()]
+/// Returns `text` with a BOM and CRLF in UTF-8, UTF-16LE and UTF-16BE, and then with only CRLF or leading blank lines.
+fn encodings(text: &str) -> [Vec<u8>; 5] {
+    let crlf = text.replace('\n', "\r\n");
+    let marked = format!("\u{feff}{crlf}");
+    let utf16 = |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect();
+    [marked.clone().into(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes), crlf.into(), format!("\n\n{text}").into()]
+}
+
+/// Returns `text` with a last line that is a comment in Windows-1252.
+fn with_legacy_comment(text: &str) -> Vec<u8> {
+    [text.as_bytes(), b"# J\xf6rg\x92s\n"].concat()
 }
 
 /// Returns `text` quoted as in an email reply, and fenced as in a chat message.
@@ -98,12 +104,19 @@ fn an_output_that_is_standard_output_contains_nothing_else() {
 }
 
 #[test]
+#[cfg(unix)]
 fn a_writable_file_is_written_although_its_folder_accepts_no_new_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("out");
+    let top = tempfile::tempdir().unwrap();
+    // Root may write to a read-only folder, so make the folder's path too long for the name of a draft instead.
+    let mut folder = top.path().canonicalize().unwrap();
+    for name in [200, 20, 2].map(|length| "d".repeat(length)) {
+        while fs::create_dir_all(folder.join(&name).join("new")).is_ok() {
+            folder.push(&name);
+        }
+    }
+    assert!(fs::write(folder.join(plumbing::output_file::DRAFT_PREFIX), "").is_err());
+    let path = folder.join("out");
     fs::write(&path, "old").unwrap();
-    // Root may write to a read-only folder, so occupy the name of the draft instead.
-    fs::create_dir(folder.path().join(format!(".lab-{}.new", std::process::id()))).unwrap();
     let output = OutputFile::new(path.clone(), FileKind::new("a text", |_| true), &[]).unwrap();
 
     output.write(|to| to.write_all(b"half").and(Err(std::io::ErrorKind::Other.into()))).unwrap_err();
@@ -147,11 +160,65 @@ fn results_and_events_are_read_in_any_encoding() {
 }
 
 #[test]
+fn results_in_another_encoding_are_not_extended() {
+    let lab = solution();
+    lab.run("run step_asks_for_votes_2a --seeds 1").exits(0);
+    let results = lab.read("target/lab/1.ndjson");
+    lab.run("run --resume").exits(0);
+    for bytes in encodings(&results).into_iter().take(3) {
+        lab.write("target/lab/1.ndjson", &bytes);
+        lab.run("run --resume").rejects("cannot be extended");
+        assert_eq!(fs::read(lab.folder.join("target/lab/1.ndjson")).unwrap(), bytes);
+    }
+}
+
+#[test]
+fn scenarios_saved_runs_and_histories_are_read_as_windows_saves_them() {
+    let lab = solution();
+    // The verdict on a history ends with the time that it took.
+    let output = |command: &str| lab.run(command).exits(0).stdout.split(" operations in ").next().map(str::to_owned);
+    let saved_run = "labsim run, version 1\ntest: step_asks_for_votes_2a\nseed: 3\n";
+    let history = HISTORY.replace("\"a\"", "\"J\u{f6}rg\"");
+    for (command, file, text, extra) in [
+        ("scenario", "a.scenario", SCENARIO, Some(with_legacy_comment(SCENARIO))),
+        ("replay --ndjson -", "a.run", saved_run, Some(with_legacy_comment(saved_run))),
+        ("history --model kv", "a.edn", &history, None),
+    ] {
+        let command = format!("{command} {file}");
+        lab.write(file, text);
+        let expected = output(&command);
+        for bytes in encodings(text).into_iter().take(4).chain(extra) {
+            lab.write(file, bytes);
+            assert_eq!(output(&command), expected, "{command}");
+        }
+
+        let unmarked_utf16 = Vec::from_iter(text.replace('\u{f6}', "o").encode_utf16().flat_map(u16::to_le_bytes));
+        lab.write(file, unmarked_utf16);
+        lab.run(&command).rejects("as UTF-8");
+    }
+}
+
+#[test]
+fn windows_1252_in_a_statement_is_accepted_only_where_its_meaning_is_certain() {
+    let lab = solution();
+    lab.write("a.scenario", b"wait for a leader as J\xf6rg\nisolate J\xf6rg\n");
+    lab.run("run a.scenario --seeds 1").exits(0);
+    for text in [
+        &b"wait 5\xb5s\n"[..],
+        b"when a server sends \x93RequestVote\x94: drop\n",
+        b"stall a thread of S0 named w\xe4chter for 1s\n",
+        b"wait for a leader as J\xf6rg\nwait for a leader as J\xe4rg\n",
+    ] {
+        lab.write("a.scenario", text);
+        lab.run("run a.scenario --seeds 1").rejects("save the file as UTF-8");
+    }
+}
+
+#[test]
 fn a_scenario_and_a_history_survive_mail_and_word_processors() {
     let lab = solution();
     let typeset = SCENARIO.replace("\"RequestVote\"", "\u{201c}RequestVote\u{201d}").replace(' ', "\u{a0}");
-    let windows_1252 = b"part 2a\nseed 0\nwhen a server sends \x93RequestVote\x94: drop\nwait\xa01s\n".to_vec();
-    for text in quotations(SCENARIO).into_iter().chain([typeset]).map(String::into_bytes).chain([windows_1252]) {
+    for text in quotations(SCENARIO).into_iter().chain([typeset]) {
         lab.write("a.scenario", text);
         lab.run("scenario a.scenario").exits(0).prints(&["sends RequestVote: drop"]);
     }
@@ -215,7 +282,7 @@ proptest! {
     #[test]
     fn any_text_is_decoded_as_it_was_encoded(text in "[a-z][^\r\0\u{feff}]{0,40}", noise: Vec<u8>) {
         for bytes in encodings(&text).into_iter().take(3) {
-            prop_assert_eq!(labsim::text::decode(bytes).unwrap(), text.clone());
+            prop_assert_eq!(labsim::text::decode(&bytes).unwrap(), text.clone());
         }
         let _ = labsim::text::decode_lossy(&noise).parse::<RunFile>();
     }

@@ -85,7 +85,7 @@ impl Roster {
         let roster = gradebook.or_else(worksheet).ok_or(
             "expected a Canvas gradebook (Grades > Export) or a Moodle grading worksheet (Download grading worksheet, \
              in the assignment), with at least one student and the columns in their original order; download the \
-             sheet again",
+             sheet again, or save it as CSV in UTF-8",
         )??;
         let mut ids = BTreeSet::new();
         match roster.students.iter().find(|student| !ids.insert(&student.id)) {

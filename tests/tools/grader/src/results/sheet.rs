@@ -1,6 +1,10 @@
 //! Reads CSV files in the various encodings and dialects that learning platforms and spreadsheet programs produce.
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
+
+/// A top-level domain whose legacy encoding is Windows-1252. Without this hint, the detector misreads a sheet whose only
+/// accented name is `Irène` or `Anaïs`.
+const WESTERN_DOMAIN: &[u8] = b"fr";
 
 /// The trimmed cells of a sheet. All rows have the same length, and no row or column is empty.
 pub(super) type Rows = Vec<Vec<String>>;
@@ -41,14 +45,9 @@ fn is_digits(text: &str) -> bool {
 }
 
 fn decode(bytes: &[u8]) -> String {
-    // Detect UTF-16 without a byte order mark from the zero bytes in its ASCII characters.
-    let zeros = |first: usize| bytes.iter().skip(first).step_by(2).filter(|&&byte| byte == 0).count();
-    let encoding: &Encoding = match (zeros(0), zeros(1)) {
-        (even, odd) if odd > even.max(1) => UTF_16LE,
-        (even, _) if even > 1 => UTF_16BE,
-        _ if str::from_utf8(bytes).is_ok() => UTF_8,
-        _ => WINDOWS_1252,
-    };
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(bytes, true);
+    let encoding = detector.guess(Some(WESTERN_DOMAIN), Utf8Detection::Allow);
     // A byte order mark overrides the guess. DOS programs may end the file with Ctrl-Z.
     encoding.decode(bytes).0.trim_end_matches(['\0', '\x1a']).to_owned()
 }

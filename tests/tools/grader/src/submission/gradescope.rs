@@ -10,6 +10,7 @@ use std::rc::Rc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use saphyr_parser::{BufferedInput, Event, Parser, ScalarStyle};
 
 use super::identity::{Submitter, Team};
@@ -53,6 +54,7 @@ struct Records<I: Iterator<Item = char>> {
 }
 
 pub(super) fn teams(file: impl Read) -> io::Result<Teams> {
+    let file = DecodeReaderBytesBuilder::new().encoding(Some(encoding_rs::UTF_8)).bom_override(true).build(file);
     let mut text = Text { reader: BufReader::new(file), line: String::new(), at: 0, line_count: 0, error: None };
     let mut teams = Teams::new();
     // Each iteration starts at a record, and continues until a syntax error or the end of the file.
@@ -171,19 +173,19 @@ impl Node {
 
 impl<R: BufRead> Text<R> {
     fn next_line(&mut self) -> bool {
-        let mut bytes = Vec::new();
+        let mut line = String::new();
         if self.error.is_none() {
-            self.error = self.reader.read_until(b'\n', &mut bytes).err();
+            self.error = self.reader.read_line(&mut line).err();
         }
         // Replace NUL characters, which the parser would treat as the end of the file.
-        self.line = String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').replace('\0', "?");
+        self.line = line.replace('\0', "?");
         if matches!(self.line.trim_end(), "---" | "...") {
             self.line.clear();
         } else if self.line.starts_with("submission_") {
             self.line.insert_str(0, RECORD_START);
         }
         (self.at, self.line_count) = (0, self.line_count + 1);
-        !bytes.is_empty()
+        !line.is_empty()
     }
 }
 

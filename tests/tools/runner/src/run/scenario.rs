@@ -151,7 +151,7 @@ fn text_at(path: &str) -> Result<String, String> {
     decoded(&bytes).ok_or_else(|| format!("{path} is not plain text; save it as UTF-8 text"))
 }
 
-/// Decodes a file in UTF-8, UTF-16, UTF-32 or an older code page. Returns `None` for a binary file or for rich text.
+/// Decodes a scenario file. Returns `None` for a binary file or for rich text.
 fn decoded(bytes: &[u8]) -> Option<String> {
     let text = labsim::text::plain(&labsim::text::decode_lossy(bytes));
     (text.len() > Script::BYTES_MAX || !text.contains('\0') && !text.starts_with("{\\rtf")).then_some(text)
@@ -163,14 +163,12 @@ mod tests {
 
     #[test]
     fn a_file_is_read_as_editors_save_it() {
-        let text = "# Caf\u{e9}\r\nwait\u{a0}5\u{b5}s\r\n";
-        let marked = format!("\u{feff}{text}");
+        let marked = "\u{feff}# Caf\u{e9}\r\nwait\u{a0}5\u{b5}s\r\n";
         for bytes in [
-            marked.clone().into_bytes(),
-            text.chars().map(|char| char as u8).collect(),
-            marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-            marked.chars().flat_map(|char| u32::from(char).to_le_bytes()).collect(),
+            marked.into(),
+            b"# Caf\xe9\r\nwait 5us # \x93soon\x94\r\n".into(),
+            marked.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>(),
+            marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
         ] {
             let script: Script = decoded(&bytes).expect("it is text").parse().expect("it is a script");
             assert_eq!((script.steps[0].to_string(), script.lines), ("wait 0.005ms".to_owned(), vec![2]));

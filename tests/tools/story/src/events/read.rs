@@ -49,18 +49,18 @@ struct Line {
 /// If the first line is not a header, or the format version is too new. A truncated or damaged file is not an error: it
 /// is read up to the first invalid line.
 pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
-    read_lines(numbered_lines(from)?)
+    read_lines(numbered_lines(from))
 }
 
 /// Like [`read_ndjson`], but reads only the header.
 #[doc(hidden)]
 pub fn read_ndjson_header(from: impl BufRead) -> Result<Recorded, String> {
-    read_lines(numbered_lines(from)?.take(1))
+    read_lines(numbered_lines(from).take(1))
 }
 
-/// Returns the non-empty lines of a file with their line numbers, after detecting the file's text encoding.
-fn numbered_lines<'a>(from: impl BufRead + 'a) -> Result<impl Iterator<Item = (io::Result<String>, u64)> + 'a, String> {
-    let (mut from, _) = labsim::text::reader(from).map_err(|error| format!("line 1: {error}"))?;
+/// Returns the non-empty lines of a file with their line numbers.
+fn numbered_lines(from: impl BufRead) -> impl Iterator<Item = (io::Result<String>, u64)> {
+    let mut from = labsim::text::reader(from);
     let lines = std::iter::from_fn(move || {
         let mut line = String::new();
         match from.by_ref().take(LINE_BYTES_MAX).read_line(&mut line) {
@@ -71,17 +71,18 @@ fn numbered_lines<'a>(from: impl BufRead + 'a) -> Result<impl Iterator<Item = (i
             read => Some(read.map(|_| line)),
         }
     });
-    Ok(lines.zip(1..).filter(|(line, _)| !line.as_ref().is_ok_and(|line| line.trim().is_empty())))
+    lines.zip(1..).filter(|(line, _)| !line.as_ref().is_ok_and(|line| line.trim().is_empty()))
 }
 
 fn read_lines(mut lines: impl Iterator<Item = (io::Result<String>, u64)>) -> Result<Recorded, String> {
     let (first, number) = lines.next().unwrap_or((Ok(String::new()), 1));
     let first = first.map_err(|error| format!("line {number}: {error}"))?;
     let header: serde_json::Map<String, Json> = serde_json::from_str(&first).map_err(|error| {
-        format!(
+        let error = format!(
             "line {number}: not an event file written by --ndjson: {error}; such a file must have no title, and its \
              lines must not be quoted or wrapped"
-        )
+        );
+        labsim::text::with_encoding_advice(error, &first)
     })?;
     if ["runs", "seeds", "hash"].iter().any(|key| header.contains_key(*key)) && !header.contains_key("rerun") {
         return Err(format!(

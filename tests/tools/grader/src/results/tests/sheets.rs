@@ -56,9 +56,9 @@ impl Dialect {
             text += String::from_utf8(writer.into_inner().unwrap()).unwrap().trim_end_matches("\r\n");
             text += self.line_end;
         }
-        let marked = format!("{}{text}", if self.has_mark { "\u{feff}" } else { "" });
+        let marked = format!("\u{feff}{text}");
         match self.encoding {
-            "UTF-8" => marked.into_bytes(),
+            "UTF-8" => if self.has_mark { marked } else { text }.into_bytes(),
             "UTF-16LE" => marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
             "UTF-16BE" => marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
             _ => text.chars().map(|character| if character == 'Š' { 0x8a } else { character as u8 }).collect(),
@@ -81,6 +81,18 @@ fn check(bytes: &[u8], names: &[String], maximum: u32, column: &str) {
     let students = Vec::from_iter(roster.students.iter().map(|student| (student.id.clone(), &student.name)));
     assert_eq!(students, Vec::from_iter((100..).map(|id| id.to_string()).zip(names)));
     assert_eq!((roster.maximum, &*roster.column), (Some(f64::from(maximum)), column));
+}
+
+#[test]
+fn names_in_windows_1252_keep_their_letters() {
+    let names =
+        ["Irène", "Anaïs", "Benoît", "Müller", "Núñez", "Søren", "Þórður", "Conceição", "Žižek", "D’Arcy", "Çöl"];
+    let large_class = Vec::from_iter(names.into_iter().cycle().take(300).map(String::from));
+    for class in names.map(|name| vec![name.to_owned()]).into_iter().chain([large_class]) {
+        let rows = String::from_iter((100..).zip(&class).map(|(id, name)| format!("{name},{id},x,A,\r\n")));
+        let text = format!("Student,ID,SIS Login ID,Section,Lab (71)\r\nPoints Possible,,,,9\r\n{rows}");
+        check(&encoding_rs::WINDOWS_1252.encode(&text).0, &class, 9, "Lab (71)");
+    }
 }
 
 proptest! {

@@ -263,8 +263,9 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
              file must not be quoted or wrapped"
         )
     };
-    let (mut lines, is_unconverted) = File::open(path).and_then(labsim::text::reader).map_err(failed)?;
-    let mut file = SweepFile { is_converted: !is_unconverted, ..SweepFile::default() };
+    let source = File::open(path).map_err(failed)?;
+    let mut lines = labsim::text::reader(&source);
+    let mut file = SweepFile::default();
     let (mut line, mut position, mut swept_us) = (Vec::new(), 0, 0);
     // A results file names its shard before the runs, whereas `--json` output names it after them.
     let (mut is_in_shard, mut unlabelled_runs) = (false, 0);
@@ -310,7 +311,7 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
         } else if file.end == 0 {
             // A title, or cargo's messages, may precede the results.
             if number > PREAMBLE_LINES_MAX || line.contains(&b'{') {
-                return Err(foreign());
+                return Err(labsim::text::with_encoding_advice(foreign(), &String::from_utf8_lossy(&line)));
             }
             continue;
         } else {
@@ -326,6 +327,7 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
     if file.end == 0 {
         return Err(if position == 0 { format!("{name} is empty") } else { foreign() });
     }
+    file.is_converted = position != source.metadata().map_err(failed)?.len();
     if file.plan.as_ref().is_none_or(|plan| plan.version < VERSION_WITH_GOALS) {
         results.card.lacks_sights();
     }
