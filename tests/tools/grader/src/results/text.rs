@@ -1,7 +1,5 @@
 //! Sanitizes text from students so that it is safe to display in a terminal, in HTML or XML, and in a spreadsheet.
 
-use unicode_width::UnicodeWidthStr;
-
 const FORMULA_SIGNS: [char; 4] = ['=', '+', '-', '@'];
 
 /// Returns the text as one line that can neither control a terminal nor reorder the text around it.
@@ -20,14 +18,8 @@ pub(super) fn line(text: &str) -> String {
 /// Sanitizes the text with [`line()`], and truncates it to `width` terminal columns.
 pub(super) fn short_line(text: &str, width: usize) -> String {
     // Combining characters have zero width, so limit the number of characters as well.
-    let mut short = String::from_iter(line(text).chars().take(4 * width));
-    if short.width() > width {
-        while short.width() >= width {
-            short.pop();
-        }
-        short.push('…');
-    }
-    short
+    let short = String::from_iter(line(text).chars().take(4 * width));
+    console::truncate_str(&short, width, "…").into_owned()
 }
 
 /// Sanitizes the text with [`line()`], and escapes it for use in an HTML or XML element or a quoted attribute.

@@ -1,8 +1,6 @@
 //! Renders an error or warning in the style of rustc, with a title and error code, highlighted source lines, and
 //! labeled notes.
 
-use std::io::IsTerminal;
-
 use annotate_snippets::{AnnotationKind, Element, Level, Origin, Renderer, Snippet};
 
 use super::fitted_excerpt::FittedExcerpt;
@@ -43,21 +41,15 @@ impl Style {
     }
 
     pub(crate) fn for_stdout(is_verbose: bool) -> Self {
-        Self::for_stream(&std::io::stdout(), is_verbose)
+        Self { is_verbose, has_color: console::colors_enabled(), ..Self::default() }
     }
 
     pub(crate) fn for_stderr(is_verbose: bool) -> Self {
-        Self::for_stream(&std::io::stderr(), is_verbose)
+        Self { is_verbose, has_color: console::colors_enabled_stderr(), ..Self::default() }
     }
 
     pub(crate) fn under_cargo_test(self) -> Self {
         Self { is_cargo_test: true, ..self }
-    }
-
-    fn for_stream(stream: &impl IsTerminal, is_verbose: bool) -> Self {
-        let is_disabled = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
-            || std::env::var_os("TERM").is_some_and(|terminal| terminal == "dumb");
-        Self { is_verbose, has_color: stream.is_terminal() && !is_disabled, ..Self::default() }
     }
 }
 
@@ -222,7 +214,7 @@ impl Diagnostic<'_> {
         match (self.place.and_then(split_place), excerpt) {
             (Some((path, ..)), Some(excerpt)) => {
                 let rows = if let SourceLines::Around { extra_rows } = self.source_lines { extra_rows } else { 0 };
-                let fitted = FittedExcerpt::new(excerpt, self.code, columns - GUTTER, rows);
+                let fitted = FittedExcerpt::new(excerpt, columns - GUTTER, rows);
                 let beside = label.take_if(|label| GUTTER + fitted.mark_end + label.len() < COLUMNS);
                 let context = fitted.context.into_iter().filter(|_| rows > 0);
                 let snippet = Snippet::source(fitted.source).path(path).line_start(excerpt.first_line);
@@ -249,7 +241,7 @@ impl Diagnostic<'_> {
     fn second_snippet(&self, columns: usize) -> Option<Element<'_>> {
         let (place, label) = self.second_mark?;
         let excerpt = Excerpt::at(place)?;
-        let fitted = FittedExcerpt::new(&excerpt, self.code, columns - GUTTER, 0);
+        let fitted = FittedExcerpt::new(&excerpt, columns - GUTTER, 0);
         let snippet = Snippet::source(fitted.source).path(split_place(place)?.0).line_start(excerpt.first_line);
         Some(snippet.annotation(AnnotationKind::Context.span(fitted.mark).label(label)).into())
     }
@@ -321,21 +313,13 @@ mod tests {
     }
 
     #[test]
-    fn a_long_critical_section_is_folded_around_the_affected_field() {
+    fn a_long_critical_section_is_shown_from_its_start() {
         let filler = format!("    other({});\n", "é".repeat(90)).repeat(20);
-        let file = format!("{{\n    let mut s = self.lock();\n{filler}    s.role = Leader;\n{filler}}}\nt.role = 0;");
-        let text = rendered(&file, "a.rs:2:22", Style::default());
-        assert!(text.contains("let mut s = self.lock();") && text.contains("23 |     s.role = Leader;"), "{text}");
-        assert!(!text.contains("t.role") && text.lines().count() < 25, "{text}");
-    }
-
-    #[test]
-    fn folding_keeps_the_condition_that_guards_a_change() {
-        let filler = "    s.other();\n".repeat(20);
         let file =
-            format!("{{\n    let mut s = self.lock();\n{filler}    if won {{\n        s.role = Leader;\n    }}\n}}");
+            format!("{{\n    let mut s = self.lock();\n    s.role = Leader;\n{filler}    s.save();\n}}\nt.role = 0;");
         let text = rendered(&file, "a.rs:2:22", Style::default());
-        assert!(text.contains("if won {") && text.contains("s.role = Leader;"), "{text}");
+        assert!(text.contains("let mut s = self.lock();") && text.contains("3 |     s.role = Leader;"), "{text}");
+        assert!(text.matches("other(").count() == 7 && !text.contains("s.save()"), "{text}");
     }
 
     #[test]

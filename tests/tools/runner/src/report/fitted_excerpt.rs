@@ -4,7 +4,6 @@ use std::ops::Range;
 
 use textwrap::core::display_width;
 
-use super::critical_section::ranks;
 use super::source_excerpt::{Excerpt, Focus};
 
 /// Replaces the omitted middle or end of a source line. The start of a line is always kept.
@@ -21,8 +20,8 @@ pub(super) struct FittedExcerpt {
 }
 
 impl FittedExcerpt {
-    /// Fits `excerpt` into `width` columns, and keeps the lines that matter most for the finding with this `code`.
-    pub(super) fn new(excerpt: &Excerpt, code: &str, width: usize, extra_rows: usize) -> Self {
+    /// Fits `excerpt` into `width` columns, and keeps the lines nearest to the mark in up to `extra_rows` rows.
+    pub(super) fn new(excerpt: &Excerpt, width: usize, extra_rows: usize) -> Self {
         let Excerpt { above, marked: [before, word, after], below, .. } = excerpt;
         let indent = removable_indent(excerpt, width);
         let mut source = String::new();
@@ -43,7 +42,7 @@ impl FittedExcerpt {
 
         spans.push(line);
         spans.extend(below.iter().map(|line| push(line.get(indent..).unwrap_or_default())));
-        let mut context = Vec::from_iter(unfolded(excerpt, code, extra_rows).into_iter().map(|row| spans[row].clone()));
+        let mut context = Vec::from_iter(unfolded(excerpt, extra_rows).into_iter().map(|row| spans[row].clone()));
         context.retain(|line| !line.is_empty());
         Self { source, mark, mark_end: display_width(&before) + display_width(word), context }
     }
@@ -73,14 +72,11 @@ fn start_of(text: &str, width: usize) -> &str {
 
 /// Returns the indexes of the context lines to show: the excerpt's first line, and as many of the most relevant lines
 /// as fit into `rows`. Each group of consecutive hidden lines takes one row.
-fn unfolded(excerpt: &Excerpt, code: &str, rows: usize) -> Vec<usize> {
+fn unfolded(excerpt: &Excerpt, rows: usize) -> Vec<usize> {
     let marked = excerpt.above.len();
     let marked_line = excerpt.marked.concat();
     let lines = Vec::from_iter(excerpt.above.iter().chain([&marked_line]).chain(&excerpt.below).map(String::as_str));
-    let ranks = match excerpt.focus {
-        Focus::Section => ranks(&lines, code),
-        focus => ranks_around_statement(&lines, marked, focus),
-    };
+    let ranks = ranks(&lines, marked, excerpt.focus);
     let mut candidates = Vec::from_iter((1..lines.len()).filter(|row| *row != marked));
     candidates.sort_by_key(|row| ranks[*row]);
 
@@ -99,19 +95,19 @@ fn unfolded(excerpt: &Excerpt, code: &str, rows: usize) -> Vec<usize> {
 
 /// Ranks the lines around the statement at `marked` by their distance, where 0 is the most relevant. The conditions and
 /// loops around the statement come first.
-fn ranks_around_statement(lines: &[&str], marked: usize, focus: Focus) -> Vec<(usize, bool)> {
+fn ranks(lines: &[&str], marked: usize, focus: Focus) -> Vec<usize> {
     // The distance of a line is multiplied by this factor if the line is on the side that `focus` does not select.
     const OFF_FOCUS: usize = 4;
     let indent = |line: &str| line.len() - line.trim_start().len();
     let mut ranks = Vec::from_iter((0..lines.len()).map(|row| {
-        let is_in_focus = (row < marked) == (focus == Focus::Above);
-        (row.abs_diff(marked) * if is_in_focus { 1 } else { OFF_FOCUS }, false)
+        let other_side = if row < marked { Focus::Below } else { Focus::Above };
+        row.abs_diff(marked) * if focus == other_side { OFF_FOCUS } else { 1 }
     }));
     let mut depth = indent(lines[marked]);
     for row in (0..marked).rev().filter(|row| lines[*row].contains(char::is_alphabetic)) {
         if indent(lines[row]) < depth {
             depth = indent(lines[row]);
-            ranks[row].0 = 0;
+            ranks[row] = 0;
         }
     }
     ranks
@@ -129,23 +125,6 @@ mod tests {
         );
         let excerpt = Excerpt::focused(source.as_bytes(), "a.rs:13:9", Focus::Above).unwrap();
         assert_eq!(excerpt.marked[1], "s.commit");
-        assert_eq!(unfolded(&excerpt, "commit-past-log", 3), [0, 1, 11]);
-    }
-
-    #[test]
-    fn the_assignment_that_a_finding_is_about_is_not_folded() {
-        let source = "fn handle() {
-            let mut state = self.state.lock();
-            if conflicts {
-                state.log.truncate(index);
-            }
-            state.log.push(entry);
-            state.save();
-            if args.commit > known {
-                state.commit_index = args.commit;
-            }
-        }";
-        let excerpt = Excerpt::within(source.as_bytes(), "a.rs:2").unwrap();
-        assert_eq!(unfolded(&excerpt, "commit-of-other-entry", 3), [0, 7, 8]);
+        assert_eq!(unfolded(&excerpt, 3), [0, 1, 11]);
     }
 }

@@ -3,8 +3,9 @@
 use serde::Serialize;
 
 use super::critical_section;
+use crate::run::outline::Outline;
 use crate::run::sources;
-use crate::run::statement::{Statement, function_start};
+use crate::run::statement::Statement;
 
 /// The default number of lines above the marked line. An excerpt may instead start at a lock call or a function.
 const LINES_BEFORE: usize = 1;
@@ -33,7 +34,7 @@ pub(super) struct Excerpt {
 /// Which lines around the marked line matter most.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) enum Focus {
-    /// The lines of the critical section that mention the affected field.
+    /// The lines of the critical section, on both sides of the mark.
     Section,
     /// The lines that decide whether the marked statement runs, and that compute its value.
     Above,
@@ -68,16 +69,15 @@ impl Excerpt {
 
     pub(super) fn focused(file: &[u8], place: &str, focus: Focus) -> Option<Self> {
         let (path, line, column) = split_place(place)?;
-        let text = String::from_utf8_lossy(file);
-        let all = Vec::from_iter(text.trim_start_matches('\u{feff}').lines());
-        let row = line.checked_sub(1)?;
-        let lock_row = critical_section::start_before_wait(&all, row).filter(|_| focus == Focus::Section);
-        let first_row = if focus == Focus::Section { lock_row } else { function_start(&all, row) };
+        let (text, ..) = encoding_rs::UTF_8.decode(file);
+        let outline = Outline::of(&text);
+        let row = line.checked_sub(1).filter(|row| *row < text.lines().count())?;
+        let lock_row = critical_section::start_before_wait(&outline, row).filter(|_| focus == Focus::Section);
+        let first_row = if focus == Focus::Section { lock_row } else { outline.function_start(row) };
         let first_line = first_row.unwrap_or(row.saturating_sub(LINES_BEFORE)) + 1;
-        let start = lock_row.unwrap_or(row);
-        let last_line = start + critical_section::length(all.get(start..)?);
+        let last_line = critical_section::end(&outline, lock_row.unwrap_or(row)) + 1;
         let lines_after = if focus == Focus::Below { LINES_TO_ASSIGNMENT } else { LINES_AFTER };
-        let mut lines = all.into_iter().skip(first_line - 1).map(printable);
+        let mut lines = text.lines().skip(first_line - 1).map(printable);
         let above = lines.by_ref().take(line.checked_sub(first_line)?).collect();
         let marked = marked(&lines.next()?, column, focus);
         let below = lines.take(lines_after.max(last_line - line)).collect();

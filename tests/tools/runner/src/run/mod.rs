@@ -18,6 +18,7 @@ pub(crate) mod logger;
 pub(crate) mod logger_detection;
 mod machine_delay;
 pub(crate) mod once;
+pub(crate) mod outline;
 pub(crate) mod own_test;
 mod part_search;
 pub(crate) mod paths;

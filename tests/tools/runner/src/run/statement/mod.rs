@@ -27,7 +27,6 @@ use story::Origin;
 
 use self::field::Field;
 use self::source::Access;
-pub(crate) use self::source::function_start;
 use super::result::Report;
 use super::sources;
 

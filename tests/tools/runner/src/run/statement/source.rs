@@ -1,7 +1,6 @@
 //! Classifies a source line that accesses a server's state through a lock guard, to tell whether it assigns a field.
 
-/// The maximum number of lines to scan for the start of a function.
-const FUNCTION_LINES_MAX: usize = 200;
+use crate::run::outline::Outline;
 
 /// The beginnings of the statements that can bind a reference.
 const BINDINGS: [&str; 6] = ["let ", "if let ", "} else if let ", "while let ", "match ", "for "];
@@ -23,10 +22,11 @@ pub(super) enum Access {
 impl Access {
     /// Classifies the line of `source` with this number. Returns `None` if there is no such line.
     pub(super) fn at(source: &str, number: usize) -> Option<Self> {
-        let lines = Vec::from_iter(source.lines());
-        let row = number.checked_sub(1)?;
-        let code = &statement_up_to(lines.get(..=row)?);
-        let function = function_start(&lines, row).map_or(String::new(), |start| lines[start..=row].join(" "));
+        let row = number.checked_sub(1).filter(|row| *row < source.lines().count())?;
+        let outline = Outline::of(source);
+        let code = &statement_up_to(&outline, row);
+        let function_rows = outline.function_start(row).into_iter().flat_map(|start| start..=row);
+        let function = Vec::from_iter(function_rows.map(|row| outline.code(row))).join(" ");
         let signature = function.split('{').next()?;
 
         let lends_state = signature.contains("-> &mut ") || signature.contains("-> &'") && signature.contains(" mut ");
@@ -43,25 +43,14 @@ impl Access {
     }
 }
 
-/// Returns the code of the last of `lines`, preceded by the earlier lines of the same statement.
-fn statement_up_to(lines: &[&str]) -> String {
-    let mut codes = lines.iter().rev().map(|line| line.split("//").next().unwrap_or_default().trim());
+/// Returns the code at `row`, preceded by the earlier lines of the same statement.
+fn statement_up_to(outline: &Outline, row: usize) -> String {
+    let mut codes = (0..=row).rev().map(|row| outline.code(row));
     let last = codes.next();
     let earlier = codes.take_while(|code| !code.is_empty() && !code.ends_with([';', '{', '}', ',']));
     let mut parts = Vec::from_iter(last.into_iter().chain(earlier));
     parts.reverse();
     parts.join(" ")
-}
-
-/// Returns the position of the line that begins the function around the line at `row`.
-pub(crate) fn function_start(lines: &[&str], row: usize) -> Option<usize> {
-    let begins_function = |line: &str| {
-        let words = Vec::from_iter(line.split_whitespace().take_while(|word| !word.starts_with("//")));
-        words.iter().take(3).any(|word| *word == "fn")
-    };
-    (row.saturating_sub(FUNCTION_LINES_MAX)..=row)
-        .rev()
-        .find(|start| lines.get(*start).is_some_and(|it| begins_function(it)))
 }
 
 /// Returns true if `code` calls a parameter of the function with this signature, as `with_state` calls its closure.
@@ -92,7 +81,12 @@ mod tests {
     use super::*;
 
     fn access(signature: &str, line: &str) -> Access {
-        let source = format!("impl Raft {{\n    {signature} {{\n        {line}\n    }}\n}}");
+        let end = match line {
+            _ if line.ends_with("| {") => "})",
+            _ if line.ends_with('{') => "}",
+            _ => "",
+        };
+        let source = format!("impl Raft {{\n    {signature} {{\n        {line}\n{end}    }}\n}}");
         Access::at(&source, 2 + line.lines().count()).unwrap()
     }
 
