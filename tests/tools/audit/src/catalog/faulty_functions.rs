@@ -1,7 +1,7 @@
 //! Lists the functions that a report may point to for a planted bug.
 //!
 //! The list contains the edited functions and their nearest callers that take a lock. The list depends only on the
-//! edit, never on a report. Functions are found by their braces, and calls by their names.
+//! edit, never on a report. Calls are found by their names.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -9,6 +9,7 @@ use std::ops::RangeInclusive;
 use serde::Serialize;
 use starter::Files;
 
+use super::declarations::{Declaration, compact, declarations};
 use super::report_accuracy::{functions_in, points_to};
 
 /// A function or a constant in a source file.
@@ -19,6 +20,9 @@ pub(super) struct Function {
     /// The name as its callers write it: `.method`, `Type::function` or `function`.
     name: String,
     #[serde(skip)]
+    head: String,
+    /// The head and the body, without comments and white space.
+    #[serde(skip)]
     code: String,
     #[serde(skip)]
     tracks_caller: bool,
@@ -27,39 +31,23 @@ pub(super) struct Function {
 impl Function {
     /// Returns the functions and constants of a file, without its tests.
     pub(super) fn all_in(file: &str, source: &str) -> Vec<Self> {
-        let lines = Vec::from_iter(source.lines().take_while(|line| !line.starts_with("mod tests {")));
-        let mut functions = Vec::new();
-        let mut owner = "";
-        for (first, line) in lines.iter().enumerate() {
-            if line.starts_with("impl") {
-                owner = identifier(line.trim_end_matches([' ', '{']).rsplit(' ').next().unwrap_or_default());
-            }
-            let Some(name) = declared_name(line) else { continue };
-            let mut depth = 0;
-            let is_end = |end: &&str| {
-                let code = end.split("//").next().unwrap_or_default().trim_end();
-                depth += code.matches('{').count() as isize - code.matches('}').count() as isize;
-                depth <= 0 && code.ends_with(['}', ';'])
-            };
-            let last = first + lines[first..].iter().position(is_end).unwrap_or(0);
-            let code = lines[first..=last].iter().filter_map(|line| line.split("//").next());
-            let code = Vec::from_iter(code).join("\n").replace("Self::", &format!("{owner}::"));
-            let name = match code.split('{').next() {
-                Some(signature) if signature.contains("self") => format!(".{name}"),
-                _ if indentation(line) > 0 => format!("{owner}::{name}"),
-                _ => name.to_owned(),
-            };
-            let tracks_caller = lines[..first].last().is_some_and(|line| line.contains("#[track_caller]"));
-            functions.push(Self { file: file.to_owned(), lines: first + 1..=last + 1, name, code, tracks_caller });
-        }
-        functions
+        let declared = declarations(source).into_iter().filter(|declaration| !declaration.is_in_tests);
+        let functions = declared.map(|Declaration { name, head, body, lines, tracks_caller, .. }| Self {
+            file: file.to_owned(),
+            lines,
+            name,
+            code: format!("{head}{body}"),
+            head,
+            tracks_caller,
+        });
+        functions.collect()
     }
 
-    /// Returns true if both functions have the same name and first line, and their files have the same name.
+    /// Returns true if both functions have the same name and signature, and their files have the same name.
     pub(super) fn is_copy_of(&self, other: &Self) -> bool {
         self.file.rsplit('/').next() == other.file.rsplit('/').next()
             && self.name == other.name
-            && self.code.lines().next() == other.code.lines().next()
+            && self.head == other.head
     }
 
     fn calls(&self, other: &Self) -> bool {
@@ -73,7 +61,7 @@ impl Function {
 
     /// Returns true if `caller` calls this function, and this function takes both a closure and a lock.
     fn runs_closure_of(&self, caller: &Self, all: &[Self]) -> bool {
-        self.code.contains("impl FnOnce(&mut") && caller.calls(self) && self.begins_section(all)
+        self.head.contains("implFnOnce(&mut") && caller.calls(self) && self.begins_section(all)
     }
 
     /// Returns true if this function takes a lock, directly or through a `#[track_caller]` helper. Such helpers do not
@@ -107,22 +95,9 @@ pub(super) fn faulty_functions(original: &[Function], edited: &[Function]) -> Ve
 /// of one that takes a lock. `files` are the crate's sources with the edit applied.
 pub fn is_in_faulty_function(files: &Files, edit: &str, place: &str) -> bool {
     let edited = functions_in(files);
-    let original = Vec::from_iter(edited.iter().filter(|function| !function.code.contains(edit)).cloned());
+    let edit = compact(edit);
+    let original = Vec::from_iter(edited.iter().filter(|function| !function.code.contains(&edit)).cloned());
     points_to(place, &faulty_functions(&original, &edited))
-}
-
-fn declared_name(line: &str) -> Option<&str> {
-    let code = line.split("//").next()?;
-    let (_, rest) = code.split_once("fn ").or_else(|| code.split_once("const "))?;
-    Some(identifier(rest))
-}
-
-fn identifier(text: &str) -> &str {
-    text.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or_default()
-}
-
-fn indentation(line: &str) -> usize {
-    line.len() - line.trim_start().len()
 }
 
 #[cfg(test)]

@@ -19,8 +19,9 @@
 //! Each body is surrounded by commented-out copies of its original neighboring lines. Once [`COPY_MARK`] is stripped, a
 //! report therefore quotes the same source text as it would if that version had been built alone.
 //!
-//! Functions are found by their indentation, so the sources must be formatted.
+//! Bodies are copied as whole lines, so the braces around them must be placed as rustfmt places them.
 
+use super::declarations::{Declaration, declarations};
 use super::switch;
 
 /// The prefix of the comments that hold copies of the lines before and after a function body.
@@ -113,16 +114,13 @@ impl Item {
 }
 
 impl Function {
-    /// Parses the function that starts at `lines[0]`. Returns `None` unless a multi-line function starts there.
-    fn parse(lines: &[&str]) -> Option<Self> {
-        let first = lines.first().filter(|first| code_of(first).contains("fn "))?;
-        let opening = lines.iter().position(|line| code_of(line).ends_with(['{', '}', ';']))?;
-        let (signature, rest) = lines.split_at(opening + 1);
-        if !code_of(signature[opening]).ends_with('{') {
+    /// Takes the `declared` function from the `lines` of its file. Returns `None` unless its body has lines of its own.
+    fn new(declared: &Declaration, lines: &[&str]) -> Option<Self> {
+        let signature = &lines[declared.lines.start() - 1..declared.opening_line?];
+        let (closing, body) = lines[declared.opening_line?..*declared.lines.end()].split_last()?;
+        if !code_of(signature.last()?).ends_with('{') || *closing != format!("{}}}", indentation(signature[0])) {
             return None;
         }
-        let closing = format!("{}}}", indentation(first));
-        let body = &rest[..rest.iter().position(|line| *line == closing)?];
         let owned = |lines: &[&str]| Vec::from_iter(lines.iter().map(|line| (*line).to_owned()));
         Some(Self { signature: owned(signature), body: owned(body), variants: Vec::new() })
     }
@@ -154,8 +152,7 @@ impl Function {
             lines.push(format!("{indent}(){guard} => {{"));
             lines.extend(self.signature.last().map(|line| copy_of(line)));
             lines.extend_from_slice(body);
-            // The trailing comment keeps this brace from being mistaken for the end of the whole function.
-            lines.push(format!("{indent}}}{COPY_MARK}"));
+            lines.push(format!("{indent}}}"));
             lines.push(copy_of(next_line));
         }
         lines.push(format!("{indent}}}}}"));
@@ -165,13 +162,16 @@ impl Function {
 
 fn items_of(source: &str) -> Vec<Item> {
     let lines = Vec::from_iter(source.lines());
-    let mut rest = &lines[..];
+    let plain = |lines: &[&str]| Vec::from_iter(lines.iter().map(|line| Item::Line((*line).to_owned())));
     let mut items = Vec::new();
-    while let Some(first) = rest.first() {
-        let function = Function::parse(rest);
-        rest = &rest[function.as_ref().map_or(1, |it| it.signature.len() + it.body.len() + 1)..];
-        items.push(function.map_or_else(|| Item::Line((*first).to_owned()), Item::Function));
+    let mut taken = 0;
+    for declared in declarations(source) {
+        let Some(function) = Function::new(&declared, &lines) else { continue };
+        items.extend(plain(&lines[taken..declared.lines.start() - 1]));
+        items.push(Item::Function(function));
+        taken = *declared.lines.end();
     }
+    items.extend(plain(&lines[taken..]));
     items
 }
 

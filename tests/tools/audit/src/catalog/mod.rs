@@ -13,6 +13,7 @@ mod alternative_solutions;
 mod bug;
 mod bug_set;
 mod comment_matching;
+mod declarations;
 mod detection_trial;
 mod edit;
 mod false_accusations;
