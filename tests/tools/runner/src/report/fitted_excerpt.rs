@@ -100,8 +100,8 @@ fn ranks(lines: &[&str], marked: usize, focus: Focus) -> Vec<usize> {
     const OFF_FOCUS: usize = 4;
     let indent = |line: &str| line.len() - line.trim_start().len();
     let mut ranks = Vec::from_iter((0..lines.len()).map(|row| {
-        let other_side = if row < marked { Focus::Below } else { Focus::Above };
-        row.abs_diff(marked) * if focus == other_side { OFF_FOCUS } else { 1 }
+        let is_in_focus = (row > marked) == (focus == Focus::Below);
+        row.abs_diff(marked) * if is_in_focus { 1 } else { OFF_FOCUS }
     }));
     let mut depth = indent(lines[marked]);
     for row in (0..marked).rev().filter(|row| lines[*row].contains(char::is_alphabetic)) {
@@ -126,5 +126,15 @@ mod tests {
         let excerpt = Excerpt::focused(source.as_bytes(), "a.rs:13:9", Focus::Above).unwrap();
         assert_eq!(excerpt.marked[1], "s.commit");
         assert_eq!(unfolded(&excerpt, 3), [0, 1, 11]);
+    }
+
+    #[test]
+    fn a_wait_is_shown_with_its_lock_its_loop_and_the_lines_just_above_it() {
+        let filler = "        other();\n".repeat(9);
+        let source = format!(
+            "fn send() {{\n    let mut s = m.lock();\n    loop {{\n{filler}        changed.wait(&mut s);\n    }}\n}}"
+        );
+        let excerpt = Excerpt::within(source.as_bytes(), "a.rs:13:17").unwrap();
+        assert_eq!((excerpt.first_line, unfolded(&excerpt, 4)), (2, vec![0, 1, 10, 9]));
     }
 }

@@ -34,7 +34,7 @@ pub(super) struct Excerpt {
 /// Which lines around the marked line matter most.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) enum Focus {
-    /// The lines of the critical section, on both sides of the mark.
+    /// The lines of the critical section that are nearest to the mark, and above it if it is a wait.
     Section,
     /// The lines that decide whether the marked statement runs, and that compute its value.
     Above,
