@@ -104,7 +104,7 @@ fn a_value_that_is_nested_too_deeply_is_rejected() {
 
 #[test]
 fn text_is_read_as_editors_save_it() {
-    let text = "; Müller 🦀\n{:process 0,\n\n :type :invoke, :f :write, :value \"Mü\nller 🦀\"}\n{:process 0 :type :ok :f :write}\n";
+    let text = "; Müller 🦀\n{:process 0,\n\n :type :invoke, :f :write, :value \"Müller 🦀\"}\n{:process 0 :type :ok :f :write}\n";
     let utf16 = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
     let expected = read(text, true).expect("it is right");
     let lines = |end: &str| text.replace('\n', end).into_bytes();
