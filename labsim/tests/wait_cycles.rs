@@ -23,7 +23,8 @@ fn nap(milliseconds: u32) {
 }
 
 /// Runs each function on its own thread. The main thread ends the run after 100 ms, long before a wait counts as stuck.
-fn run(seed: u64, threads: &'static [Thread]) -> Result<(), Failure> {
+/// Returns the failure, if there is one.
+fn run(seed: u64, threads: &'static [Thread]) -> Option<Failure> {
     let mut config = Config::seed(seed);
     config.rules.waits_with_lock = true;
     let program = move || {
@@ -34,7 +35,7 @@ fn run(seed: u64, threads: &'static [Thread]) -> Result<(), Failure> {
         }
         nap(100);
     };
-    simulate(config, program).result
+    simulate(config, program).result.err()
 }
 
 /// Asserts that every seed reports a deadlock of `count` threads, at `milliseconds`. Returns the last message.
@@ -42,7 +43,7 @@ fn run(seed: u64, threads: &'static [Thread]) -> Result<(), Failure> {
 fn assert_deadlocks(milliseconds: u128, count: usize, threads: &'static [Thread]) -> String {
     let mut message = String::new();
     for seed in 0..SEEDS {
-        let failure = run(seed, threads).expect_err("the threads are deadlocked");
+        let failure = run(seed, threads).expect("the threads are deadlocked");
         assert_eq!(failure.kind, FailureKind::Deadlock, "{failure}");
         assert_eq!(failure.at.as_millis(), milliseconds, "{failure}");
         assert_eq!(failure.message.matches(" waits at ").count(), count, "{failure}");
@@ -55,7 +56,8 @@ fn assert_deadlocks(milliseconds: u128, count: usize, threads: &'static [Thread]
 #[track_caller]
 fn assert_passes(threads: &'static [Thread]) {
     for seed in 0..SEEDS {
-        run(seed, threads).unwrap_or_else(|failure| panic!("seed {seed}: {failure}"));
+        let failure = run(seed, threads);
+        assert!(failure.is_none(), "seed {seed}: {failure:?}");
     }
 }
 
