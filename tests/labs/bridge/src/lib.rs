@@ -15,7 +15,6 @@
 //!
 //! Boundary: this crate only interprets arguments and invokes cargo. It neither links nor runs the tests itself.
 
-mod compat;
 mod left_out;
 mod nested_cargo;
 mod test_selection;
@@ -44,8 +43,7 @@ pub fn forward(package: &str) -> ExitCode {
 }
 
 fn try_forward(package: &str) -> Result<ExitCode, String> {
-    // Cargo enables one of this library's features for each package that it is testing.
-    let mut selected = Vec::from_iter(compat::tested_packages().chain(cfg!(feature = "labs").then_some(LABS)));
+    let mut selected: Vec<&str> = tested_packages();
     if !selected.contains(&package) {
         selected.push(package);
     }
@@ -70,6 +68,19 @@ fn try_forward(package: &str) -> Result<ExitCode, String> {
         codes.push(cargo_test(&program.selection, &request.own_arguments())?);
     }
     Ok(codes.into_iter().find(|code| *code != ExitCode::SUCCESS).unwrap_or(ExitCode::SUCCESS))
+}
+
+/// Returns the packages that cargo is testing, each of which enables one of this library's features. Crates of later labs
+/// have no such feature, so if cargo tests one of them together with another student crate, a lab test may run twice.
+fn tested_packages() -> Vec<&'static str> {
+    let features = [
+        ("raft", cfg!(feature = "raft")),
+        ("kvraft", cfg!(feature = "kvraft")),
+        ("shards", cfg!(feature = "shards")),
+        ("single", cfg!(feature = "single")),
+        (LABS, cfg!(feature = "labs")),
+    ];
+    features.into_iter().filter_map(|(package, is_on)| is_on.then_some(package)).collect()
 }
 
 fn workspace_root() -> PathBuf {

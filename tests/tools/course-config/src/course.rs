@@ -10,7 +10,7 @@ use serde::Deserialize;
 use crate::layout::{LAB_FILE, LABS};
 use crate::part::{PartOverride, in_order_of_needs};
 use crate::toml_file::TomlFile;
-use crate::{Lab, Part, compat};
+use crate::{Lab, Part, migration};
 
 /// The path of the course's configuration file, relative to the workspace root.
 pub const COURSE_FILE: &str = "tests/course.toml";
@@ -209,7 +209,7 @@ impl StarterFiles {
     /// Updates paths that have moved since an earlier release, and ensures that the `labs` folder is copied.
     fn update_paths(&mut self) {
         for path in self.copied.iter_mut().chain(&mut self.left_out).chain(&mut self.untested) {
-            *path = compat::present_path(path);
+            *path = migration::present_path(path);
         }
         if !self.copied.iter().any(|name| name == LABS) {
             self.copied.push(LABS.to_owned());
@@ -263,7 +263,7 @@ impl Course {
             course.parts = overridden(&labs, listed(&file)?.unwrap_or_default())?;
         } else {
             course.parts = listed(&file)?.unwrap_or_else(|| Self::default().parts);
-            compat::complete_parts(&mut course.parts, &labs);
+            migration::complete_parts(&mut course.parts, &labs);
         }
         course.starter.update_paths();
         let described = course.parts.iter().chain(labs.iter().flat_map(|lab| &lab.parts));

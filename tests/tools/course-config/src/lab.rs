@@ -109,7 +109,7 @@ impl Lab {
             None => return Err(format!("the file has no version; begin it with `version = {VERSION}`")),
         }
         let mut lab = Self { folder: folder.to_owned(), ..file.get()? };
-        crate::compat::update_names(&mut lab);
+        crate::migration::update_names(&mut lab);
         lab.check().map(|()| lab)
     }
 

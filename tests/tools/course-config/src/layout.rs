@@ -9,7 +9,7 @@
 
 use std::path::Path;
 
-use crate::compat::FORMER_SOLUTION_FOLDERS;
+use crate::migration::FORMER_SOLUTION_FOLDERS;
 
 /// The provided libraries that the code under test depends on.
 const LIBRARIES: [&str; 2] = ["labsim", "labrpc"];

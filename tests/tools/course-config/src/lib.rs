@@ -12,12 +12,12 @@
 //!
 //! Boundary: this crate reads and validates configuration files. It does not depend on any lab tests.
 
-mod compat;
 mod course;
 mod dependencies;
 pub mod handout;
 mod lab;
 pub mod layout;
+mod migration;
 mod name_hints;
 #[doc(hidden)]
 pub mod own_tests;
@@ -30,12 +30,11 @@ mod toml_file;
 mod unsafe_words;
 mod workspace;
 
-#[allow(deprecated)]
-pub use self::compat::{HandInRules, present_path};
 pub use self::course::{COURSE_FILE, Course, Seeds, StarterFiles, SubmissionRules, Weights};
 #[doc(hidden)]
 pub use self::dependencies::tracing_features;
 pub use self::lab::{Alias, CopiedFiles, Lab, OtherSolution};
+pub use self::migration::present_path;
 pub use self::part::Part;
 pub use self::shard::Shard;
 pub use self::stub_message::part_of_stub;

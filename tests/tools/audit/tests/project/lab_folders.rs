@@ -28,9 +28,9 @@ fn text(starter: &Starter, path: &str) -> String {
 
 #[test]
 fn the_testbed_and_the_tools_name_no_lab_but_raft() {
-    // Exempt tests, sample programs, and files that keep lab names for compatibility with old code and stored files.
+    // Exempt tests, sample programs, and files that keep lab names in order to read stored files.
     let is_exempt = |path: &PathBuf| {
-        let exempt = ["compat.rs", "defaults.toml", "built_in", "tests.rs", "browser", "hostile"];
+        let exempt = ["migration.rs", "defaults.toml", "built_in", "tests.rs", "browser", "hostile"];
         path.iter().skip(1).any(|name| name == "tests" || exempt.iter().any(|exempt| name == *exempt))
             || path.starts_with("tests/tools/audit/benches")
             || path.starts_with("tests/tools/audit/examples")

@@ -1,11 +1,6 @@
-//! Provides backward compatibility with files from earlier releases: version 1 of `course.toml`, and paths to files and
-//! folders that have since moved.
+//! Migrates stored files as they are read: version 1 of `course.toml`, and paths to files and folders that have moved.
 
 use crate::{Lab, Part};
-
-#[doc(hidden)]
-#[deprecated = "renamed to SubmissionRules"]
-pub type HandInRules = crate::SubmissionRules;
 
 /// The former and current paths of the files and folders that have moved. The first match applies.
 const MOVED: &[(&str, &str)] = &[
