@@ -36,7 +36,7 @@ pub(crate) mod check {
 
 pub(crate) mod cli {
     #[doc(hidden)]
-    pub use runner::cli::{COURSE_VERBS, finish, print, processors, progress_bar, with_own_code, workspace};
+    pub use runner::cli::{finish, print, processors, progress_bar, with_own_code, workspace};
 }
 
 #[doc(hidden)]

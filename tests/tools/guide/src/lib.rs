@@ -19,7 +19,6 @@
 //! Boundary: This crate does not depend on the student's crates or on the tests, so it builds even when they do not.
 
 mod child;
-mod compat;
 mod listing;
 mod markdown;
 pub mod memory;

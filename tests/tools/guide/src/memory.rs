@@ -11,8 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::message::RunName;
 
-#[expect(deprecated, reason = "older programs may use it")]
-pub use crate::compat::PassedOver;
 
 const VERSION: u32 = 1;
 

@@ -10,13 +10,6 @@ use std::process::ExitCode;
 use plumbing::cargo::{self, Program};
 use plumbing::commands::{self, Subcommand};
 
-/// The names and help texts of the maintainers' subcommands `cargo lab bugs` and `cargo lab starter`. Newer subcommands
-/// are not listed, because the array's length is part of its public type.
-pub const COURSE_VERBS: [(&str, &str); 2] = [
-    ("bugs", "Inject known bugs into the solution and see which tests catch them"),
-    ("starter", "Create a student workspace without the solution"),
-];
-
 /// Returns true if `lab` itself implements the subcommand. This includes the guide's, since the guide is linked in.
 pub(super) fn is_built_in(command: &Subcommand) -> bool {
     [Program::LAB, Program::GUIDE].contains(&command.program)
