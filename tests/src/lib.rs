@@ -6,12 +6,11 @@
 //! connect the tests to the student's code.
 //!
 //! Start with this file, which exports everything that you need to write your own tests; see `tests/README.md` for
-//! examples. `compat.rs` preserves the additional names that earlier releases exported.
+//! examples.
 //!
 //! Boundary: this crate only connects other crates and re-exports their items. The exception is the event types, which
 //! are defined here because they contain the student's own message types.
 
-mod compat;
 mod linked_labs;
 mod observed_events;
 mod parts;
@@ -33,7 +32,6 @@ pub mod linear {
 
 pub mod adversary {
     //! Randomized tests that search for bugs by injecting faults chosen by the seed.
-    pub use crate::compat::adversary::*;
     pub use grading::adversary::{
         Allowed, FaultAction, FaultProfile, Moment, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A,
         RECIPE_3B, Recipe, ScenarioKind, Trigger, run,
@@ -42,19 +40,16 @@ pub mod adversary {
 
 pub mod check {
     //! The problems that tests and invariant checks report, and the rules that those problems violate.
-    pub use crate::compat::check::*;
     pub use grading::check::{Class, Code, CodeDefinition, Finding, Kind, ResourceUsage, Rule, RuleId, Violation};
 }
 
 pub mod cli {
     //! Entry points for the `lab` command, using either the lab tests or your own test registry.
-    pub use crate::compat::cli::*;
     pub use runner::cli::{main, main_with};
 }
 
 pub mod harness {
     //! Harnesses that run the servers under test, either as one Raft group or as several groups in a testbed.
-    pub use crate::compat::harness::*;
     pub use crate::observed_events::ServerEvent;
     pub use grading::harness::{
         Client, ClientHandle, Cue, ELECTION_TIME, Lab, RaftGroup, Retry, RunArtifacts, Service, Setup, TIME_LIMIT,
@@ -65,13 +60,11 @@ pub mod harness {
 
 pub mod run {
     //! Lets a `#[test]` function run a lab test with one or more seeds.
-    pub use crate::compat::run::*;
     pub use runner::cargo_test::{CARGO_TEST_SEEDS, cargo_test, cargo_test_of};
 }
 
 pub mod suites {
     //! The course's lab parts, such as 2A, and their tests.
-    pub use crate::compat::suites::*;
     pub use crate::parts::PARTS;
     pub use grading::lab_test;
     pub use grading::suites::{
@@ -82,13 +75,10 @@ pub mod suites {
 
 pub mod watch {
     //! The Raft messages that a test can observe, and the coverage goals that it is meant to reach.
-    pub use crate::compat::watch::*;
     pub use crate::observed_events::{MessageEvent, RaftMessage};
     pub use grading::watch::Goal;
 }
 
-#[doc(hidden)]
-pub use self::compat::{events, report, story};
 #[doc(hidden)]
 pub use self::student_adapter::hide_views;
 

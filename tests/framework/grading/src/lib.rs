@@ -15,7 +15,6 @@
 //! scripted test.
 
 pub mod adversary;
-mod compat;
 pub mod harness;
 #[cfg(test)]
 #[path = "../../watchers/src/idle_student.rs"]

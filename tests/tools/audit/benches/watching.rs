@@ -16,8 +16,8 @@
 
 use std::time::Duration;
 
+use runner::run::{Job, Run};
 use tests::harness::Watching;
-use tests::run::run_watching;
 use tests::suites::{self, LabTest};
 
 /// The number of seeds over which each test's CPU time is averaged.
@@ -54,7 +54,7 @@ fn cost_of(test: &'static LabTest) -> Cost {
         let mut fastest = [Duration::MAX; WAYS.len()];
         for _ in 0..ROUNDS {
             for (fastest, (watching, record)) in fastest.iter_mut().zip(WAYS) {
-                *fastest = run_watching(test, seed, watching, record).cpu.min(*fastest);
+                *fastest = Run::watching(Job::new(test, seed), watching, record).stats.cpu.min(*fastest);
             }
         }
         for (sum, fastest) in sum.iter_mut().zip(fastest) {

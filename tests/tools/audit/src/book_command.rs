@@ -4,8 +4,8 @@ use std::path::Path;
 
 use clap::Args;
 use course::book::{Edition, PicturedRuns};
+use runner::cli::print;
 use starter::Sources;
-use tests::cli::print;
 
 /// Build the manual with mdBook into target/book/students (without solutions) and target/book/instructors
 #[derive(Args)]

@@ -6,9 +6,9 @@ use std::process::ExitCode;
 use clap::Args;
 use indicatif::ProgressBar;
 
+use runner::cli::{print, processors, progress_bar, workspace};
+use runner::run::{Job, SeedRange, parse_seed};
 use tests::check::{Class, Kind};
-use tests::cli::{print, processors, progress_bar, workspace};
-use tests::run::{Job, SeedRange, parse_seed};
 use tests::suites::{HandoutStep, LabTest, Registry};
 
 use course::catalog::{
@@ -323,9 +323,8 @@ impl Bugs {
                 block.report = Some(copy.measure_report(program, &arguments, &bug.edits)?);
             }
             let detection = block.detection.as_ref().filter(|_| self.shrink);
-            block.shrunk = detection.and_then(|detection| {
-                Shrunk::of(program, Job { test: registry.find(detection.test)?, seed: detection.seed })
-            });
+            block.shrunk = detection
+                .and_then(|detection| Shrunk::of(program, Job::new(registry.find(detection.test)?, detection.seed)));
             block.harm = self.harm.then(|| Harm::of(program, &copy.root(), &tests, first_seed, workers)).transpose()?;
             if self.json {
                 bar.suspend(|| print(&format!("{}\n", block_line(bug, &block))));

@@ -4,8 +4,8 @@ use std::process::ExitCode;
 
 use clap::Args;
 
+use runner::cli::{print, processors, workspace};
 use tests::check::Kind;
-use tests::cli::{print, processors, workspace};
 
 use course::catalog::ScratchCopy;
 use course::habits::{self, Case, Grader, Program};

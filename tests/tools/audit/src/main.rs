@@ -14,8 +14,8 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use course::catalog::{Edit, make_edits};
+use runner::cli;
 use starter::{PackageArguments, Sources, StarterArguments};
-use tests::cli;
 use tests::suites::Registry;
 
 use self::book_command::Book;

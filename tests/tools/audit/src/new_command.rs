@@ -11,8 +11,8 @@ use course_config::layout::{LAB_FILE, LABS};
 use course_config::{Course, Lab};
 use grading::check::{CodeDefinition, RuleId};
 use plumbing::cargo;
+use runner::cli;
 use starter::Files;
-use tests::cli;
 
 /// The path of each file in the new lab's folder, with its contents. Both may contain placeholders.
 const TEMPLATE: [(&str, &str); 12] = [

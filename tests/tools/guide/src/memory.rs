@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::message::RunName;
 
-
 const VERSION: u32 = 1;
 
 /// The results of earlier rounds, keyed by part name.

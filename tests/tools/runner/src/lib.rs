@@ -4,13 +4,12 @@
 //!
 //! | Module | Purpose |
 //! |---|---|
-//! | `units` | Formats times and sizes |
+//! | [`units`] | Formats times and sizes |
 //! | [`run`] | Runs one test with a given seed, or many tests in a pool of worker processes |
 //! | [`report`] | Formats results as text, JSON and HTML |
 //! | [`worker`] | Handles the requests that a pool sends to a worker process |
 //! | [`cli`] | Implements the `lab` command |
 //! | [`cargo_test`] | Runs a lab test as a `#[test]` |
-//! | `compat` | Preserves the API of earlier releases by wrapping the modules above |
 //!
 //! `cargo test 2a` and `cargo lab run 2a` run the same tests from the same registry. `cargo test` runs a few seeds
 //! sequentially, which suits editors and debuggers. `cargo lab run` runs many seeds in parallel.
@@ -19,12 +18,10 @@
 
 pub mod cargo_test;
 pub mod cli;
-#[doc(hidden)]
-pub mod compat;
 mod debug;
 pub mod report;
 pub mod run;
-mod units;
+pub mod units;
 pub mod worker;
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use raft_interface::{EntryId, Index, Shown, Term, View};
 
 /// A copy of a server's log after its snapshot, with the term and the digest of each entry.
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, PartialEq, Default, Debug)]
 pub struct Log {
     /// The index and term of the last entry that the snapshot covers. The log continues after it.
     pub base: EntryId,

@@ -9,11 +9,10 @@ use std::fs::File;
 use std::io::BufWriter;
 use std::sync::Mutex;
 
+use runner::run::{self, Job, Report, SeedRange};
 use story::Judgments;
 use story::events::{LogFormat, write_log};
-use tests::run::{Job, Run, SeedRange};
 use tests::suites::{self, LabTest};
-use tests::watch::Strictness;
 
 /// The parts that use Raft.
 const PARTS: &str = "2a,2b,2c,2d,2e,3a,3b,4a,4b,4c,rsm,vkv";
@@ -56,25 +55,24 @@ fn generated_runs(seeds: SeedRange) -> Vec<Job> {
     let is_chosen = |test: &&LabTest| parts.split(',').any(|part| part == test.part.name || part == test.name);
     let is_generated = |test: &&LabTest| test.name.starts_with("adversary_") || test.name.starts_with("swarm_");
     let tests = suites::all().filter(is_chosen).filter(is_generated);
-    tests.flat_map(|test| seeds.iter().map(move |seed| Job { test, seed })).collect()
+    tests.flat_map(|test| seeds.iter().map(move |seed| Job::new(test, seed))).collect()
 }
 
 fn judge(jobs: &[Job], mode: &str) -> Judgments {
     let mut judgments = Judgments::default();
     for &job in jobs {
-        let name = format!("{} --seed {}", job.test.name, job.seed);
-        let (run, record) = Run::recorded(job, Strictness::Lenient);
-        assert!(run.finding.is_none(), "{name} fails: {:?}", run.finding);
+        let (Report { run, .. }, record) = run::record(job, None);
+        assert!(run.finding().is_none(), "{job} fails: {:?}", run.finding());
 
         let known = judgments.wrong.len();
-        judgments.add(&record, run.result.servers);
+        judgments.add(&record, run.stats.servers);
         // Keep only the run's first wrong judgment, because the same error often repeats throughout a run.
         judgments.wrong.truncate(known + 1);
         if let Some(step) = judgments.wrong.get_mut(known) {
-            let file = format!("{} {} {mode}.log", job.test.name, job.seed).replace(' ', "-");
+            let file = format!("{} {} {mode}.log", job.case, job.seed).replace(' ', "-");
             let log = format!("{}/{file}", env!("CARGO_TARGET_TMPDIR"));
             write_log(LogFormat::Short, &record, &mut BufWriter::new(File::create(&log).unwrap())).unwrap();
-            *step = format!("{mode}, {name}: {step}\n  see {log}");
+            *step = format!("{mode}, {job}: {step}\n  see {log}");
         }
     }
     judgments
@@ -100,7 +98,7 @@ fn assert_no_step_is_wrong(jobs: &[Job]) -> BTreeSet<&'static str> {
 }
 
 fn job((name, seed): (&str, u64)) -> Job {
-    Job { test: suites::find(name).unwrap(), seed }
+    Job::new(suites::find(name).unwrap(), seed)
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use course::hostile;
-use tests::run::VERB;
+use runner::run::VERB;
 use tests::suites::{Part, Registry};
 
 fn main() -> ExitCode {

@@ -7,11 +7,10 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use super::Bug;
-use super::detection_trial::setting;
+use super::detection_trial::sweep;
 use ::tests::check::Class;
-use ::tests::run::{Job, Jobs, supervise_runs};
 use ::tests::suites;
-use ::tests::watch::Strictness;
+use grading::watch::Strictness;
 
 /// The tests that combine all kinds of faults.
 const TESTS: [&str; 2] = ["swarm_2d", "adversary_2d"];
@@ -31,18 +30,12 @@ impl Bug {
 /// If the runs cannot be started.
 pub fn safety_findings(program: &Path, seeds: u64, workers: usize) -> Result<Vec<String>, String> {
     let tests = TESTS.map(|name| suites::find(name).expect("the course has part 2D"));
-    let jobs: Jobs = tests.into_iter().flat_map(|test| (0..seeds).map(move |seed| Job { test, seed })).collect();
+    let runs = tests.into_iter().flat_map(|test| (0..seeds).map(move |seed| (test, seed)));
     let mut findings = Vec::new();
-    supervise_runs(
-        &jobs,
-        &setting(program, workers),
-        Strictness::Lenient,
-        |_, _| {},
-        |run| {
-            let violation = run.finding.as_ref().filter(|finding| finding.class() == Class::Safety);
-            findings.extend(violation.map(|finding| format!("{} in {}", finding.definition(), run.result.arguments())));
-            ControlFlow::Continue(())
-        },
-    )?;
+    sweep(program, workers, runs, Strictness::Lenient, |run| {
+        let violation = run.finding().filter(|finding| finding.class() == Class::Safety);
+        findings.extend(violation.map(|finding| format!("{} in {}", finding.definition(), run.job)));
+        ControlFlow::Continue(())
+    })?;
     Ok(findings)
 }

@@ -10,13 +10,13 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::process::Command;
 
+use course_config::Weights;
 use serde::{Deserialize, Serialize};
 
-use super::detection_trial::setting;
+use super::detection_trial::sweep;
 use ::tests::check::{Class, CodeDefinition};
-use ::tests::run::{Job, Jobs, supervise_runs};
-use ::tests::suites::{self, LabTest, Weights};
-use ::tests::watch::Strictness;
+use ::tests::suites::{self, LabTest};
+use grading::watch::Strictness;
 
 /// The number of extra adversary runs that search for a safety violation if grading found none.
 const ADVERSARY_RUNS: u64 = 500;
@@ -111,20 +111,13 @@ impl Harm {
             ..Self::default()
         };
         if class != Some(Class::Safety) {
-            let jobs = adversary_jobs(tests[0].part.name, first_seed + super::block_seeds(tests));
-            supervise_runs(
-                &jobs,
-                &setting(program, workers),
-                Strictness::Lenient,
-                |_, _| {},
-                |run| {
-                    harm.adversary_runs += 1;
-                    let violation = run.finding.as_ref().filter(|finding| finding.class() == Class::Safety);
-                    harm.refuted_by =
-                        violation.map(|finding| format!("{} in {}", finding.definition(), run.result.arguments()));
-                    if violation.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-                },
-            )?;
+            let runs = adversary_runs(tests[0].part.name, first_seed + super::block_seeds(tests));
+            sweep(program, workers, runs, Strictness::Lenient, |run| {
+                harm.adversary_runs += 1;
+                let violation = run.finding().filter(|finding| finding.class() == Class::Safety);
+                harm.refuted_by = violation.map(|finding| format!("{} in {}", finding.definition(), run.job));
+                if violation.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            })?;
         }
         Ok(harm)
     }
@@ -149,10 +142,10 @@ impl Harm {
 
 /// Lists the extra adversary runs for a bug in `part`. For parts before 2D, every second run uses the 2D adversary,
 /// because the bug may violate safety only once logs, crashes and snapshots are involved.
-fn adversary_jobs(part: &str, first_seed: u64) -> Jobs {
+fn adversary_runs(part: &str, first_seed: u64) -> Vec<(&'static LabTest, u64)> {
     let tests =
         [part, part.max("2d")].map(|part| suites::find(&format!("adversary_{part}")).expect("each part has one"));
-    (0..ADVERSARY_RUNS).map(|nth| Job { test: tests[nth as usize % 2], seed: first_seed + nth }).collect()
+    (0..ADVERSARY_RUNS).map(|nth| (tests[nth as usize % 2], first_seed + nth)).collect()
 }
 
 impl fmt::Display for Harm {
@@ -193,9 +186,9 @@ mod tests {
 
     #[test]
     fn a_bug_of_an_early_part_also_meets_crashes_and_snapshots() {
-        let tests = |part| BTreeSet::from_iter(adversary_jobs(part, 40).iter().map(|job| job.test.name));
+        let tests = |part| BTreeSet::from_iter(adversary_runs(part, 40).iter().map(|(test, _)| test.name));
         assert_eq!(Vec::from_iter(tests("2a")), ["adversary_2a", "adversary_2d"]);
         assert_eq!(Vec::from_iter(tests("3a")), ["adversary_3a"]);
-        assert_eq!(adversary_jobs("2e", 40).len(), ADVERSARY_RUNS);
+        assert_eq!(adversary_runs("2e", 40).len() as u64, ADVERSARY_RUNS);
     }
 }

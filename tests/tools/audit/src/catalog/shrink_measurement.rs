@@ -7,10 +7,12 @@ use std::path::Path;
 use labsim::decision::{Kind, Taken};
 use serde::Serialize;
 
+use super::detection_trial::pool;
 use ::tests::check::Finding;
-use ::tests::report::micros;
-use ::tests::run::{Job, Limits, Pool, Run, Setting};
-use ::tests::watch::Strictness;
+use grading::watch::Strictness;
+use runner::run::{Job, Run, Setting};
+use runner::units::micros;
+use runner::worker;
 
 /// How many times a shrunk failing run is replayed to check that it fails again, each time in a new process.
 const REPLAYS: usize = 100;
@@ -40,28 +42,30 @@ impl Shrunk {
     /// Shrinks the failed run `job` of the `lab` binary `program`, and measures the result. Returns `None` if the run
     /// cannot be shrunk.
     pub fn of(program: &Path, job: Job) -> Option<Self> {
-        let setting = Setting { program: Some(program.to_owned()), ..Setting::of(1) };
-        let pool = &mut Pool::new(&setting);
-        let whole = Run::alone(job, Strictness::Strict, Limits::default(), setting.program.clone())?;
-        let shrunk = whole.shrink(pool)?;
-        let (small, saved) = (&shrunk.run.result, shrunk.run.result.saved.as_ref()?);
-        let signature = |run: &Run| run.finding.as_ref().map(Finding::signature);
+        let job = Job { strictness: Strictness::Strict, ..job };
+        let whole = pool(program, 1).rerun(job)?.run;
+        let mut pool = pool(program, 1);
+        let shrunk = pool.shrink(&whole)?;
+        let small = &shrunk.report.run;
+        let saved = shrunk.report.saved.as_ref()?;
+        let original = shrunk.report.original.as_ref()?;
+        let signature = |run: &Run| run.finding().map(Finding::signature);
         let count = |is_counted: fn(Kind) -> bool| {
-            [&small.taken_by_whole, &small.taken].map(|taken: &Taken| taken.count(is_counted))
+            [&original.decisions, &small.decisions].map(|taken: &Taken| taken.count(is_counted))
         };
         Some(Self {
             faults: count(Kind::is_fault),
             preemptions: count(Kind::is_preemption),
             decisions: count(|_| true),
-            virtual_us: [whole.result.elapsed, small.elapsed].map(micros),
+            virtual_us: [whole.stats.elapsed, small.stats.elapsed].map(micros),
             cpu_us: micros(shrunk.cpu),
             minimal: shrunk.is_minimal,
-            same_place: signature(&shrunk.run) == signature(&whole),
+            same_place: signature(small) == signature(&whole),
             replays: (0..REPLAYS)
-                .filter_map(|_| pool.replay(job, Strictness::Strict, saved))
-                .filter(|run| signature(run) == signature(&whole))
+                .filter_map(|_| pool.replay(job, saved))
+                .filter(|replay| signature(&replay.run) == signature(&whole))
                 .count(),
-            solution_passes: Pool::new(&Setting::of(0)).replay(job, Strictness::Strict, saved)?.finding.is_none(),
+            solution_passes: worker::pool(&Setting::of(0)).replay(job, saved)?.run.finding().is_none(),
             file: saved.file.to_string(),
         })
     }

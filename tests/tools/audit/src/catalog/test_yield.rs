@@ -9,10 +9,11 @@ use std::path::Path;
 use serde::Serialize;
 
 use super::bug::Bug;
-use super::detection_trial::setting;
-use ::tests::run::{Job, Jobs, Run, SeedRange, supervise_runs};
+use super::detection_trial::sweep;
 use ::tests::suites::LabTest;
-use ::tests::watch::Strictness;
+use grading::watch::Strictness;
+use runner::run::{Run, SeedRange};
+use runner::units::micros;
 
 /// The results of running one test with several seeds against one planted bug.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -39,17 +40,18 @@ impl TestTrial {
         let untried =
             |test: &&LabTest| Self { bug: bug.name.clone(), test: test.name, runs: 0, found: 0, named: 0, cpu_us: 0 };
         let mut trials = Vec::from_iter(tests.iter().map(untried));
-        let jobs = tests.iter().flat_map(|test| seeds.iter().map(move |seed| Job { test, seed })).collect::<Jobs>();
-        let each = |Run { result, finding, .. }: Run| {
-            let trial = trials.iter_mut().find(|trial| trial.test == result.test.name).expect("each test has a trial");
-            let rule = finding.as_ref().and_then(|finding| finding.rule_id());
+        let runs = tests.iter().flat_map(|test| seeds.iter().map(|seed| (*test, seed)));
+        let each = |run: Run| {
+            let trial =
+                trials.iter_mut().find(|trial| trial.test == run.job.case.test.name).expect("each test has a trial");
+            let rule = run.finding().and_then(|finding| finding.rule_id());
             trial.runs += 1;
-            trial.found += u64::from(finding.is_some());
+            trial.found += u64::from(run.finding().is_some());
             trial.named += u64::from(rule.is_some_and(|rule| bug.is_named_by(rule)));
-            trial.cpu_us += u64::try_from(result.cpu.as_micros()).unwrap_or(u64::MAX);
+            trial.cpu_us += micros(run.stats.cpu);
             ControlFlow::Continue(())
         };
-        supervise_runs(&jobs, &setting(program, workers), Strictness::Strict, |_, _| {}, each)?;
+        sweep(program, workers, runs, Strictness::Strict, each)?;
         Ok(trials)
     }
 }

@@ -13,7 +13,7 @@ use std::process::Command;
 use serde::Deserialize;
 
 use ::tests::check::CodeDefinition;
-use ::tests::suites::Weights;
+use course_config::Weights;
 
 use crate::catalog::switch::VARIABLE;
 

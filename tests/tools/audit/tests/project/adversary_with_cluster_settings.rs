@@ -12,11 +12,12 @@ use std::time::Duration;
 use labsim::node::Node;
 use labsim::{environment, rand, thread};
 use raft_config::{Extensions, Limits, TRANSFER_LEADERSHIP, Timeouts};
+use runner::run::SeedRange;
 use tests::adversary::{self, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe};
 use tests::harness::Lab;
-use tests::run::{Job, Mode, Run, SeedRange};
 use tests::suites::{self, LabTest};
-use tests::watch::Strictness;
+
+use super::runs::strict_failure;
 
 /// The number of PreVote messages in all runs of this process, which shows that the settings took effect.
 static PRE_VOTES: AtomicU64 = AtomicU64::new(0);
@@ -63,8 +64,7 @@ fn check(like: &str, body: fn(&Lab)) {
     let before = [&PRE_VOTES, &TIMEOUTS_NOW].map(|count| count.load(Ordering::Relaxed));
     let failures: Vec<String> = (seeds.first..seeds.end)
         .filter_map(|seed| {
-            let run = Run::once(Job { test, seed }, Mode::Simulated, Strictness::Strict);
-            let cause = run.result.broken.map(|violation| violation.message).or(run.result.unknown)?;
+            let cause = strict_failure(test, seed)?;
             Some(format!("seed {seed}: {cause}"))
         })
         .collect();

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use grading::watch::FindingLog;
 use labsim::node::Node;
 use labsim::sync::{Arc, Mutex};
 use labsim::{Config, channel, simulate, thread};
+use story::Story;
 use tests::check::{Code, Finding};
 use tests::harness::{Lab, RunArtifacts, Setup};
-use tests::story::Story;
-use tests::watch::FindingLog;
 
 /// Runs a test that times out while a server's thread is blocked in a send. Returns the failure and its story. The
 /// thread is on the leader if `at_leader`, and on a follower otherwise.

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use tests::run::sources;
+use runner::run::sources;
 
 use super::crate_graph::PACKAGES;
 use super::root;

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::lab_command::{own_workspace, stderr, stdout};
 use super::root;
+use super::runs::run_once;
 
 const COURSE: &str = r#"
 version = 1
@@ -55,8 +56,8 @@ fn the_file_decides_parts_points_and_seeds() {
         "{runs}"
     );
     // Changing titles and points must not change a run's hash.
-    let usual = tests::run::run_once(tests::suites::find("add_servers_2e").unwrap(), 0, tests::run::Mode::Simulated);
-    assert!(runs.contains(&format!("{:016x}", usual.hash)), "{runs}");
+    let usual = run_once(tests::suites::find("add_servers_2e").unwrap(), 0);
+    assert!(runs.contains(&format!("{:016x}", usual.stats.hash)), "{runs}");
 
     write("Cargo.toml", "[workspace.metadata.raftlab]\nparts = [\"2a\"]");
     assert!(!lab("list").1.contains("_2e"));

@@ -6,12 +6,12 @@ use std::fs;
 
 use labsim::record::{Event, Record, Value};
 use raft::{Entry, Shown};
+use runner::report::write_run_page;
+use runner::run::{self, Job, TestCase};
 use serde_json::{Value as Json, json};
-use tests::events::Fold;
-use tests::run::run_recorded;
-use tests::story::Story;
-use tests::suites::LabTest;
-use tests::{report, suites};
+use story::Story;
+use story::events::ClusterState;
+use tests::suites;
 
 use super::lab_command::solution;
 use super::root;
@@ -62,13 +62,13 @@ fn repaired(record: &Record, servers: usize) -> Option<u64> {
 
 /// Finds an event at which a server removes an entry that a majority had stored, as in Figure 8.
 fn replaced(record: &Record, servers: usize) -> Option<u64> {
-    let mut fold = Fold::new(servers);
+    let mut cluster = ClusterState::new(servers);
     // The servers that have ever stored each entry, keyed by the entry's index and term.
     let mut had: BTreeMap<(u64, u64), BTreeSet<u64>> = BTreeMap::new();
     record.events.iter().find_map(|event| {
         let server = event.number_of("server");
-        let incarnation = server.and_then(|server| fold.servers.get(server as usize)?.clone());
-        fold.step(event);
+        let incarnation = server.and_then(|server| cluster.servers.get(server as usize)?.clone());
+        cluster.replay(event);
         let (server, from) = (server?, event.number_of("from")?);
         match event.kind {
             "append" => {
@@ -78,8 +78,12 @@ fn replaced(record: &Record, servers: usize) -> Option<u64> {
             }
             "truncate" => {
                 let incarnation = incarnation?;
-                let gone =
-                    incarnation.entries.iter().zip(incarnation.base.0 + 1..).skip_while(|(_, index)| *index < from);
+                let gone = incarnation
+                    .log
+                    .entries
+                    .iter()
+                    .zip(incarnation.log.base.index + 1..)
+                    .skip_while(|(_, index)| *index < from);
                 let mut owners = gone.filter_map(|((term, _), index)| had.get(&(index, *term)));
                 owners.any(|owners| owners.len() * 2 > servers).then_some(event.number)
             }
@@ -128,18 +132,18 @@ fn digest(page: &str) -> u64 {
 /// run, its HTML page, and the number of the event that shows the situation.
 fn found(scene: &Scene) -> (String, String, u64) {
     let test = suites::find(scene.test).expect("the test is there");
-    let test: &'static LabTest = scene.only.map_or(test, |number| test.only(number).expect("it has that many"));
+    let case = TestCase::new(test, scene.only).expect("it has that many");
     let (seed, event, page) = (0..SEEDS_MAX)
         .find_map(|seed| {
-            let (result, record) = run_recorded(test, seed);
-            assert_eq!(result.broken, None, "{} seed {seed}", test.name);
+            let (report, record) = run::record(Job { case, ..Job::new(test, seed) }, None);
+            assert_eq!(report.run.finding(), None, "{case} seed {seed}");
             let event = (scene.shows)(&record, test.setup.under(seed).servers)?;
             let mut page = Vec::new();
-            report::write_page(&result, &record, &mut page).expect("memory takes it");
+            write_run_page(&report, &record, &mut page).expect("memory takes it");
             Some((seed, event, String::from_utf8(page).expect("a page is text")))
         })
         .unwrap_or_else(|| panic!("no seed below {SEEDS_MAX} shows {}", scene.name));
-    (format!("cargo lab replay {} --seed {seed} --open", test.name), page, event)
+    (format!("cargo lab replay {case} --seed {seed} --open"), page, event)
 }
 
 #[test]

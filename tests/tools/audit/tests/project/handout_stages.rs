@@ -11,7 +11,7 @@ mod survivors;
 
 use course::catalog::ScratchCopy;
 use course::habits::{Grade, Grader, Program, StagedSkeleton};
-use tests::run::SeedRange;
+use runner::run::SeedRange;
 use tests::suites::HandoutStep;
 
 use super::root;

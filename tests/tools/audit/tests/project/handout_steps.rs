@@ -6,12 +6,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use labsim::environment;
 use raft_config::{Extensions, Timeouts};
+use runner::run::SeedRange;
 use tests::harness::Lab;
-use tests::run::{Job, Mode, Run, SeedRange};
 use tests::suites::{HandoutStep, LabTest, handout_steps};
-use tests::watch::Strictness;
 
 use super::root;
+use super::runs::strict_failure;
 
 fn lab(arguments: &str) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_course")).args(arguments.split(' ')).current_dir(root()).output();
@@ -102,8 +102,7 @@ fn the_solution_passes_all_steps_with_pre_vote_and_check_quorum() {
         *STEP.lock() = Some(step.test);
         let test = Box::leak(Box::new(LabTest { body: with_extensions, ..step.test }));
         failures.extend((seeds.first..seeds.end).filter_map(|seed| {
-            let run = Run::once(Job { test, seed }, Mode::Simulated, Strictness::Strict);
-            let cause = run.result.broken.map(|violation| violation.message).or(run.result.unknown)?;
+            let cause = strict_failure(test, seed)?;
             Some(format!("{} --seed {seed}: {cause}", test.name))
         }));
     }

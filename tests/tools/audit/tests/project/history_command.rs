@@ -5,11 +5,11 @@ use std::process::Stdio;
 
 use course::cli_testing::{Cli, Finished};
 use serde_json::json;
-use tests::events::{self, Header, write_ndjson};
-use tests::run::run_recorded;
+use story::events::{self, Header, write_ndjson};
 use tests::suites::{LabTest, PART_3A, Setup};
 
 use super::lab_command::solution;
+use super::runs::run_recorded;
 
 const RIGHT: &str = r#"{:process 0, :type :invoke, :f :append, :key "a", :value "x 0 0 y"}
 {:process 1, :type :invoke, :f :get, :key "a", :value nil}
@@ -150,8 +150,8 @@ fn a_recorded_run_is_a_history() {
             lab.with_client(|client| (client.get("k"), client.get("\"l\"")));
         },
     };
-    let (result, record) = run_recorded(TEST, 3);
-    assert!(result.broken.is_none(), "{:?}", result.broken);
+    let (report, record) = run_recorded(TEST, 3);
+    assert_eq!(report.run.finding(), None);
     let mut text = Vec::new();
     write_ndjson(&Header { version: 1, ..Header::default() }, &record, &mut text).expect("memory takes it");
     let line = &piped(&text, "--model kv --json").json()[0];

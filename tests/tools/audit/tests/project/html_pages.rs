@@ -9,42 +9,46 @@ use std::time::Duration;
 use labsim::record::{self, Event, Record};
 use labsim::sync::Mutex;
 use labsim::thread;
+use runner::report::write_run_page;
 use serde_json::{Value, json};
-use tests::events::{Fold, Life};
+use story::events::{ClusterState, ServerState};
 use tests::harness::Lab;
-use tests::run::run_recorded;
-use tests::suites::{LabTest, PART_2A, Setup};
-use tests::{report, suites};
+use tests::suites::{self, LabTest, PART_2A, Setup};
 
 use super::lab_command::lab;
 use super::root;
+use super::runs::run_recorded;
 
 /// The number of evenly spaced events at which the browser tests check the server states on a run's page.
 const MOMENTS: usize = 20;
 
 const MARKUP: &str = "</script><b id=markup>x";
 
-fn state_json(state: &Life) -> Value {
+fn state_json(state: &ServerState) -> Value {
+    let ServerState { term, role, vote, log, commit, applied, saved, disk, progress } = state;
+    let progress = Vec::from_iter(progress.iter().map(|peer| (peer.server.0, peer.next, peer.matched)));
     json!({
-        "term": state.term, "role": state.role, "vote": state.vote, "base": state.base, "entries": state.entries,
-        "commit": state.commit, "applied": state.applied, "saved": state.saved, "disk": state.disk, "progress": state.progress,
+        "term": term, "role": format!("{role:?}").to_lowercase(), "vote": vote.map(|server| server.0),
+        "base": [log.base.index, log.base.term], "entries": log.entries, "commit": commit, "applied": applied,
+        "saved": saved, "disk": disk.map(|(term, vote)| (term, vote.map(|server| server.0))), "progress": progress,
     })
 }
 
 /// Returns what a run's HTML page must show: server states at sampled events, and counts of delivered and lost
 /// messages.
 fn expected(record: &Record, servers: usize) -> Value {
-    let mut fold = Fold::new(servers);
+    let mut cluster = ClusterState::new(servers);
     let mut states = Vec::new();
     // A page omits `flow` events, and a run may begin with many of them.
     let events = record.events.iter().filter(|event| event.kind != "flow");
     let every = (events.clone().count() / MOMENTS).max(1);
     for (place, event) in events.enumerate() {
-        fold.step(event);
+        cluster.replay(event);
         if place % every == every - 1 {
-            let incarnations: Vec<_> = fold.servers.iter().map(|server| server.as_ref().map(state_json)).collect();
-            states
-                .push(json!({"number": event.number, "lives": incarnations, "down": fold.down, "cut": fold.cut.len()}));
+            let incarnations: Vec<_> = cluster.servers.iter().map(|server| server.as_ref().map(state_json)).collect();
+            states.push(
+                json!({"number": event.number, "lives": incarnations, "down": cluster.down, "cut": cluster.cut.len()}),
+            );
         }
     }
     let is_between = |event: &&Event| {
@@ -66,9 +70,9 @@ fn generated_runs_are_written_for_the_browser() {
     let tests: Vec<_> = suites::all().filter(|test| ["2a", "2b", "2c", "2d", "2e"].contains(&test.part.name)).collect();
     for number in 0..wanted {
         let (test, seed) = (tests[number % tests.len()], number as u64);
-        let (result, record) = run_recorded(test, seed);
+        let (report, record) = run_recorded(test, seed);
         let mut page = Vec::new();
-        report::write_page(&result, &record, &mut page).expect("memory takes it");
+        write_run_page(&report, &record, &mut page).expect("memory takes it");
         let page = String::from_utf8(page).expect("a page is text");
         let (_, run) = page.split_once("id=\"run\">").expect("it has the run");
         let (run, _) = run.split_once("</script>").expect("it ends");
@@ -133,18 +137,18 @@ fn the_page_of_a_deadlock_has_both_orders() {
         must_see: &[],
         body,
     };
-    let (result, record) = run_recorded(TEST, 0);
-    let orders = &result.story.as_ref().expect("it has failed").lock_orders;
+    let (report, record) = run_recorded(TEST, 0);
+    let orders = &report.story.as_ref().expect("it has failed").lock_orders;
     assert_eq!(orders.iter().map(|order| &*order.thread).collect::<Vec<_>>(), ["ticker", MARKUP]);
     let mut page = fs::File::create(failure_path("deadlock.html")).expect("the folder takes files");
-    report::write_page(&result, &record, &mut page).expect("the file takes it");
+    write_run_page(&report, &record, &mut page).expect("the file takes it");
 }
 
 #[test]
 fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
     fn body(lab: &Lab) {
         lab.check_one_leader();
-        lab.thrift(7, 2, "biscuits");
+        lab.check_soft_limit(7, 2, "biscuits");
         lab.run_for(Duration::from_millis(200));
     }
     const TEST: &LabTest = &LabTest {
@@ -156,9 +160,9 @@ fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
         must_see: &[],
         body,
     };
-    let (result, record) = run_recorded(TEST, 0);
+    let (report, record) = run_recorded(TEST, 0);
     let mut page = Vec::new();
-    report::write_page(&result, &record, &mut page).expect("memory takes it");
+    write_run_page(&report, &record, &mut page).expect("memory takes it");
     assert!(String::from_utf8_lossy(&page).contains("warning for the run: thrift"));
     fs::write(failure_path("warning.html"), page).expect("the folder takes files");
 }
@@ -190,9 +194,9 @@ fn the_page_of_a_lab_without_a_script_has_its_events() {
         must_see: &[],
         body,
     };
-    let (result, record) = run_recorded(TEST, 0);
+    let (report, record) = run_recorded(TEST, 0);
     let mut page = Vec::new();
-    report::write_page(&result, &record, &mut page).expect("memory takes it");
+    write_run_page(&report, &record, &mut page).expect("memory takes it");
     assert!(String::from_utf8_lossy(&page).contains("a file is written"));
     fs::write(failure_path("own_events.html"), page).expect("the folder takes files");
 }
@@ -304,14 +308,14 @@ fn write_self_contained_pages(runs: &[(&str, u64)]) {
     fs::create_dir_all(&folder).expect("the folder can be made");
     for &(name, seed) in runs {
         let test = suites::find(name).expect("the test is there");
-        let (result, mut record) = run_recorded(test, seed);
-        assert_eq!((&result.broken, record.dropped), (&None, 0), "{name}");
+        let (report, mut record) = run_recorded(test, seed);
+        assert_eq!((report.run.finding(), record.dropped), (None, 0), "{name}");
         // Add a note that contains HTML, because a student's notes may contain any text.
         let last = record.events.last().expect("there are events").clone();
         let fields = vec![("topic", "test".into()), ("text", MARKUP.into())];
         record.events.push(Event { number: last.number + 1, kind: "note", fields, ..last });
         let mut page = Vec::new();
-        report::write_page(&result, &record, &mut page).expect("memory takes it");
+        write_run_page(&report, &record, &mut page).expect("memory takes it");
         let text = String::from_utf8(page).expect("a page is text");
         // The SVG namespace and the picture's own patterns load nothing.
         let own = text.replace("http://www.w3.org/2000/svg", "").replace("url(#", "");

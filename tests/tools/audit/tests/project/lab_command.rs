@@ -9,6 +9,7 @@ use course::cli_testing::Cli;
 use serde_json::{Value, json};
 
 use super::root;
+use super::runs::run_once;
 
 /// Returns a `Cli` for the `lab` command that tests the solution, in an empty workspace of the calling test.
 pub(crate) fn solution() -> Cli {
@@ -131,8 +132,8 @@ fn a_seed_has_one_hash_however_it_is_run() {
     assert!(others.iter().all(|other| *other == alone), "{alone:?} {others:?}");
     let hashes = BTreeSet::from_iter(alone.iter().map(|[_, _, hash, _]| hash));
     assert_eq!(hashes.len(), alone.len());
-    let here = tests::run::run_once(tests::suites::find("reelection_2a").unwrap(), 12, tests::run::Mode::Simulated);
-    assert!(hashes.contains(&format!("\"{:016x}\"", here.hash)), "seed 12 in this process");
+    let here = run_once(tests::suites::find("reelection_2a").unwrap(), 12);
+    assert!(hashes.contains(&format!("\"{:016x}\"", here.stats.hash)), "seed 12 in this process");
 }
 
 #[test]

@@ -52,6 +52,7 @@ mod released_files;
 mod resumed_sweeps;
 mod rule_citations;
 mod runner_api;
+mod runs;
 mod saved_run_variations;
 mod scenario_command;
 mod scenario_manual;

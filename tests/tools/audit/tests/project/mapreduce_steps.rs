@@ -1,9 +1,9 @@
 //! Tests what a student sees on reaching task 5 of the MapReduce handout.
 
+use grading::watch::Strictness;
+use runner::run::{Job, Mode, Run};
 use tests::harness::Lab;
-use tests::run::{Job, Mode, Run};
 use tests::suites::{LabTest, handout_steps};
-use tests::watch::Strictness;
 
 /// `WAIT` and `EXIT` are the indexes of two variants in the reference solution's `Assignment` enum.
 const WAIT: u32 = 2;
@@ -26,8 +26,8 @@ fn without_exit_reply(lab: &Lab) {
 #[test]
 fn task_5_begins_with_a_finding_about_the_workers_result() {
     let test = Box::leak(Box::new(LabTest { body: without_exit_reply, ..step() }));
-    let run = Run::once(Job { test, seed: 0 }, Mode::Simulated, Strictness::Strict);
-    let violation = run.result.broken.expect("the step fails until task 5 is done");
-    assert_eq!(violation.rule, Some("JobEnds"));
-    assert!(violation.message.contains("instead of `Ok`"), "{}", violation.message);
+    let run = Run::once(Job { strictness: Strictness::Strict, ..Job::new(test, 0) }, Mode::Simulated);
+    let finding = run.finding().expect("the step fails until task 5 is done");
+    assert_eq!(finding.rule_id().map(|rule| rule.as_str()), Some("JobEnds"));
+    assert!(finding.message().contains("instead of `Ok`"), "{}", finding.message());
 }

@@ -28,8 +28,7 @@ fn first_receiver_crashes(lab: &Lab) {
     let leader = lab.check_one_leader();
     let crashed: &'static OnceLock<ServerId> = Box::leak(Box::default());
     let weak = lab.downgrade();
-    #[allow(deprecated, reason = "older tests have this name")]
-    lab.look_on(move |server_event| match server_event {
+    lab.observe(move |server_event| match server_event {
         ServerEvent::Message(event) if !event.leaves && has_entries(event) && crashed.set(event.to).is_ok() => {
             weak.get().expect("the run goes on").crash(event.to.0 as usize);
         }

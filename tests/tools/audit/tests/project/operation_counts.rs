@@ -5,16 +5,17 @@
 
 use std::ops::Range;
 
-use tests::run::{Mode, run_once};
 use tests::suites;
+
+use super::runs::run_once;
 
 /// Returns the mean number of operations that the solution needs to pass a test with these seeds.
 fn mean_operations(name: &str, seeds: Range<u64>) -> u64 {
     let test = suites::find(name).unwrap();
     let operations = seeds.clone().map(|seed| {
-        let result = run_once(test, seed, Mode::Simulated);
-        assert_eq!(result.broken, None, "{name} with seed {seed}");
-        result.steps
+        let run = run_once(test, seed);
+        assert_eq!(run.finding(), None, "{name} with seed {seed}");
+        run.stats.steps
     });
     operations.sum::<u64>() / (seeds.end - seeds.start)
 }

@@ -3,15 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use grading::events::short_digest;
+use grading::model::Log;
 use labsim::disk::{self, Change};
 use labsim::{Config, record, simulate, watch};
 use parking_lot::Mutex;
 use raft::{ServerId, Shown, View};
 use serde_json::Value;
-use tests::events::{Fold, Life, short_digest};
+use story::events::{ClusterState, ServerState, node_of};
 use tests::harness::{Lab, RunArtifacts};
 
 use super::lab_command::solution;
+use super::runs::{run_once, run_recorded};
 
 /// A server's state at one unlock, as the test saw it directly: its `View`, its whole log, and the position in the
 /// record at that time. The test compares it with the state that it rebuilds from the recorded events.
@@ -72,20 +75,19 @@ fn events_add_up_to_the_state_of_each_server() {
         assert_eq!(outcome.record.dropped, 0);
         let observations = std::mem::take(&mut *observations.lock());
         assert!(observations.len() > 100, "{name}: {} views", observations.len());
-        let mut fold = Fold::new(setup.servers);
+        let mut cluster = ClusterState::new(setup.servers);
         let mut events = outcome.record.events.iter().peekable();
         for Observation { event, view, log, is_synced } in observations {
             while let Some(next) = events.next_if(|next| next.number <= event) {
                 if next.kind == "append" {
-                    let incarnation = fold.server_of(next).and_then(|server| fold.servers[server].as_ref());
-                    let end = incarnation.map(|incarnation| incarnation.last().0 + 1);
+                    let incarnation = node_of(next).and_then(|node| cluster.server(ServerId(node.try_into().ok()?)));
+                    let end = incarnation.map(|incarnation| incarnation.log.last().index + 1);
                     assert_eq!(next.number_of("from"), end, "{name}, event {}: what is new is at the end", next.number);
                 }
-                fold.step(next);
+                cluster.replay(next);
             }
-            let incarnation = fold.servers[view.server.0 as usize].as_ref().expect("it has shown itself");
-            let vote = view.voted_for.map(|candidate| candidate.0.into());
-            let on_disk = (view.last.index, Some((view.term, vote)));
+            let incarnation = cluster.server(view.server).expect("it has shown itself");
+            let on_disk = (view.last.index, Some((view.term, view.voted_for)));
             let saved = if is_synced { on_disk } else { (incarnation.saved, incarnation.disk) };
             assert_eq!(*incarnation, expected(&view, &log, saved), "{name}, {} at event {event}", view.server);
         }
@@ -94,18 +96,18 @@ fn events_add_up_to_the_state_of_each_server() {
 
 /// Converts a server's published `view` and its `log` into the state that the test expects to rebuild from the recorded
 /// events. `saved` is the last log index on disk, and `disk` is the term and vote on disk.
-fn expected(view: &View, log: &[Shown], (saved, disk): (u64, Option<(u64, Option<u64>)>)) -> Life {
-    Life {
+fn expected(view: &View, log: &[Shown], (saved, disk): (u64, Option<(u64, Option<ServerId>)>)) -> ServerState {
+    let entries = log.iter().map(|entry| (entry.term, short_digest(entry.digest))).collect();
+    ServerState {
         term: view.term,
-        role: format!("{:?}", view.role).to_lowercase(),
-        vote: view.voted_for.map(|candidate| candidate.0.into()),
-        base: (view.base.index, view.base.term),
-        entries: log.iter().map(|entry| (entry.term, short_digest(entry.digest))).collect(),
+        role: view.role,
+        vote: view.voted_for,
+        log: Log { base: view.base, entries },
         commit: view.commit_index,
         applied: view.last_applied,
         saved,
         disk,
-        progress: view.progress.iter().map(|peer| (peer.server.0.into(), peer.next, peer.matched)).collect(),
+        progress: view.progress.clone(),
     }
 }
 
@@ -113,8 +115,9 @@ fn expected(view: &View, log: &[Shown], (saved, disk): (u64, Option<(u64, Option
 fn a_recorded_run_is_the_same_run() {
     for name in ["reelection_2a", "fail_agree_2b", "persist2_2c", "snapshot_install_unreliable_2d", "adversary_2c"] {
         let test = tests::suites::find(name).expect("it is in the registry");
-        let plain = tests::run::run_once(test, 5, tests::run::Mode::Simulated);
-        let (recorded, record) = tests::run::run_recorded(test, 5);
+        let plain = run_once(test, 5).stats;
+        let (report, record) = run_recorded(test, 5);
+        let recorded = report.run.stats;
         assert_eq!(
             (plain.hash, plain.steps, plain.elapsed),
             (recorded.hash, recorded.steps, recorded.elapsed),

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use tests::check::{MEMBERSHIP, RULES};
+use testbed::compat::{MEMBERSHIP, RULES};
 
 use super::root;
 

@@ -5,12 +5,13 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grading::harness::advice;
+use grading::watch::Strictness;
 use labsim::sync::{Condvar, Mutex};
-use runner::run::{Job, Mode, Run, SeedRange, TestCase};
+use runner::run::{FailFast, Job, Jobs, Mode, Pool, Report, Run, SeedRange, Setting, TestCase};
 use tests::check::{Code, Kind};
-use tests::harness::{Lab, Setup, advice};
-use tests::suites::{self, LabTest, PART_2A, Registry};
-use tests::watch::Strictness;
+use tests::harness::{Lab, Setup};
+use tests::suites::{self, LabTest, PART_2A};
 
 fn run(strictness: Strictness, body: fn(&Lab)) -> Run {
     let setup = Setup::reliable(3).volatile();
@@ -71,24 +72,20 @@ fn a_single_scenario_is_played_as_in_the_whole_run() {
     assert!(all.faults.iter().any(|line| without_time(line) == without_time(&single.faults[1])), "{:?}", single.faults);
     assert!(single.faults[1].contains(" scenario 3, stale reply: "), "{:?}", single.faults);
     assert!(single.stats.elapsed < all.stats.elapsed / 2);
-
-    // The API of earlier releases represents the single scenario as a separate test, which must give the same run.
-    let only = test.only(3).unwrap();
-    assert_eq!((only.name, only.points, only.must_see.len()), (&*case.to_string(), 0, 0));
-    assert!(Registry::labs().find(only.name).is_some_and(|found| std::ptr::eq(found, only)));
-    assert_eq!(tests::run::run_once(only, 5, Mode::Simulated).hash, single.stats.hash);
 }
 
 #[test]
 fn results_come_in_the_order_of_the_jobs_whichever_run_is_quicker() {
     let tests = Vec::from_iter(suites::all().filter(|test| test.part.name == "2a"));
-    let jobs = tests.iter().map(|test| (*test, SeedRange { first: 5, end: 10 })).collect();
+    let ranges = tests.iter().map(|test| (TestCase::whole(test), SeedRange { first: 5, end: 10 }));
+    let jobs = Jobs::new(ranges, Strictness::Lenient);
     let mut results = Vec::new();
-    let each = |result: tests::run::RunResult| {
-        results.push((result.test.name, result.seed));
+    let each = |Report { run, .. }| {
+        results.push((run.job.case.test.name, run.job.seed));
         ControlFlow::Continue(())
     };
-    tests::run::sweep(&jobs, 4, Mode::Simulated, |_, _| {}, each);
+    let setting = Setting { program: Some(env!("CARGO_BIN_EXE_course").into()), ..Setting::of(4) };
+    Pool::new(&setting).sweep(&jobs, &mut FailFast::default(), |_, _| {}, each).unwrap();
     assert_eq!(results, Vec::from_iter(tests.iter().flat_map(|test| (5..10).map(|seed| (test.name, seed)))));
     assert_eq!(jobs.len(), results.len() as u64);
 }
@@ -100,26 +97,8 @@ fn each_figure_that_can_warn_has_advice() {
     assert!(figures.len() >= 3 && figures.iter().all(|name| advice(name).is_some()), "{figures:?}");
 }
 
-/// Converting a test result from the `Run` struct of earlier releases to the runner's `Report` struct and back
-/// preserves every field.
-#[test]
-fn the_view_of_earlier_releases_loses_nothing() {
-    let failed = run(Strictness::Strict, |lab| {
-        lab.check_one_leader();
-        labsim::note!("topic", "a note");
-        panic!("the end");
-    });
-    let mut view = tests::run::Run::from(runner::run::Report::from(failed));
-    assert!(view.broken.is_some() && view.caused_by.is_some() && !view.notes.is_empty() && view.rpcs > 0, "{view:?}");
-    (view.abandoned, view.fatal, view.by_machine, view.may_shrink) = (true, true, true, true);
-    (view.whole, view.symptom) = (Some(Duration::from_secs(1)), Some(("Leaders.4", Duration::from_secs(2))));
-    let again = tests::run::Run::from(runner::run::Report::from(view.clone()));
-    assert_eq!(format!("{again:?}"), format!("{view:?}"));
-}
-
 #[test]
 fn each_service_on_raft_has_the_higher_limits_in_its_tests_and_its_steps() {
-    use tests::suites;
     for test in suites::all().chain(suites::handout_steps().map(|step| &step.test)) {
         let is_service = test.part.name.starts_with(['3', '4'])
             || ["rsm", "vkv"].contains(&test.part.name)

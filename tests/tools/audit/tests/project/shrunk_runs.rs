@@ -5,12 +5,18 @@
 use labsim::decision::{Kept, Kind, Name, Taken};
 use labsim::rand::Stream;
 use labsim::shrink::RunFile;
+use runner::report::write_run_page;
+use runner::run::{Job, Run, Saved, Search, Setting, ShrinkBudget};
+use runner::worker;
 use tests::harness::{ELECTION_TIME, Lab, Setup};
-use tests::run::{Job, Mode, Pool, RunResult, Saved, Setting, ShrinkBudget, Shrinker, run_once};
 use tests::suites::{self, LabTest};
 
-fn run(test: &'static LabTest, seed: u64, kept: Kept) -> RunResult {
-    Shrinker::begin(&mut Pool::new(&Setting::of(0)), Job { test, seed }, kept, ShrinkBudget::REPORT).unwrap().first
+use super::runs::run_once;
+
+fn run(test: &'static LabTest, seed: u64, kept: Kept) -> Run {
+    Search::begin(&mut worker::pool(&Setting::of(0)), Job::new(test, seed), kept, ShrinkBudget::REPORT)
+        .unwrap()
+        .original
 }
 
 fn only(names: impl IntoIterator<Item = Name>) -> Kept {
@@ -22,10 +28,9 @@ fn test(setup: Setup, body: fn(&Lab)) -> &'static LabTest {
 }
 
 fn smallest(test: &'static LabTest) -> Saved {
-    let setting = Setting::of(0);
-    let pool = &mut Pool::new(&setting);
-    let shrinker = Shrinker::begin(pool, Job { test, seed: 1 }, Kept::all(), ShrinkBudget::REPORT).unwrap();
-    shrinker.finish("planted.run").unwrap().result.saved.unwrap()
+    let pool = &mut worker::pool(&Setting::of(0));
+    let search = Search::begin(pool, Job::new(test, 1), Kept::all(), ShrinkBudget::REPORT).unwrap();
+    search.finish("planted.run").unwrap().report.saved.unwrap()
 }
 
 fn texts(saved: &Saved) -> Vec<&str> {
@@ -54,14 +59,14 @@ fn assert_pass_without_decisions(tests: impl Iterator<Item = &'static LabTest>) 
     for (seed, test) in (0..).zip(tests) {
         let all = run(test, seed, Kept::all());
         // If a run has too many decisions of one kind to list by name, keep all decisions of that kind.
-        let is_cut = |kind: &_| all.taken.counts[kind] > Taken::LISTED_MAX;
-        let kinds = all.taken.counts.keys().copied().filter(is_cut).collect();
-        let listed = run(test, seed, Kept { kinds, ..only(all.taken.names.clone()) });
-        assert_eq!([all.hash, listed.hash], [run_once(test, seed, Mode::Simulated).hash; 2], "{}", test.name);
+        let is_cut = |kind: &_| all.decisions.counts[kind] > Taken::LISTED_MAX;
+        let kinds = all.decisions.counts.keys().copied().filter(is_cut).collect();
+        let listed = run(test, seed, Kept { kinds, ..only(all.decisions.names.clone()) });
+        assert_eq!([all.stats.hash, listed.stats.hash], [run_once(test, seed).stats.hash; 2], "{}", test.name);
         let mut random = Stream::new(seed, "kept", 0, 0);
         for share in [0.0, 0.4, 0.8] {
-            let kept = only(all.taken.names.iter().copied().filter(|_| random.chance(share)));
-            assert_eq!(run(test, seed, kept).broken, None, "{} with {share}", test.name);
+            let kept = only(all.decisions.names.iter().copied().filter(|_| random.chance(share)));
+            assert_eq!(run(test, seed, kept).finding(), None, "{} with {share}", test.name);
         }
     }
 }
@@ -102,21 +107,21 @@ fn a_flexible_test_loses_its_rounds_and_servers() {
     });
     let saved = smallest(planted);
     assert_eq!(texts(&saved), ["the test plays round 30", "S1 crashes"]);
-    let (result, record) = saved.run(planted);
-    assert_eq!(result.servers, 3);
+    let (report, record) = saved.record(Job::new(planted, 1));
+    assert_eq!(report.run.stats.servers, 3);
     let mut page = std::fs::File::create(super::html_pages::failure_path("smaller.html")).unwrap();
-    tests::report::write_page(&result, &record, &mut page).unwrap();
+    write_run_page(&report, &record, &mut page).unwrap();
 }
 
 #[test]
 #[ignore = "takes more than a second"]
 fn a_call_that_is_kept_alone_comes_at_its_time() {
     let test = suites::find("snapshot_unreliable_3b").unwrap();
-    let names = run(test, 1, Kept::all()).taken.names;
+    let names = run(test, 1, Kept::all()).decisions.names;
     let call = *names.iter().filter(|name| name.kind() == Kind::Operation).nth(100).unwrap();
     let [among_all, alone] = [Kind::all().collect(), [Kind::Scenario, Kind::Size, Kind::Pause].into()].map(|kinds| {
         let file = RunFile { seed: 1, kept: Kept { kinds, ..only([call]) }, ..RunFile::default() };
-        Saved { path: String::new(), file }.run(test).0.taken.story.remove(0)
+        Saved { path: String::new(), file }.record(Job::new(test, 1)).0.run.decisions.story.remove(0)
     });
     assert_eq!(among_all.text, alone.text);
     assert!(alone.at.as_secs() > 0 && among_all.at.abs_diff(alone.at).as_millis() < 60, "{among_all:?} {alone:?}");
@@ -126,7 +131,7 @@ fn a_call_that_is_kept_alone_comes_at_its_time() {
 fn a_client_of_a_calm_cluster_keeps_a_usual_pace() {
     let kinds = [Kind::Size, Kind::Operation].into();
     let round = Kept { kinds, ..only([Name(Kind::Scenario, 0, 0), Name(Kind::Pause, 0x100, 3)]) };
-    let calls = run(suites::find("basic_3a").unwrap(), 1, round).taken.counts[&Kind::Operation];
+    let calls = run(suites::find("basic_3a").unwrap(), 1, round).decisions.counts[&Kind::Operation];
     // Two bursts of 15, and one call every 5 ms in the last moments of the round, when the client does not rest.
     assert!((30..=36).contains(&calls), "{calls} calls in 625 ms");
 }

@@ -7,11 +7,13 @@ use labrpc::{ClientEnd, Network, Service};
 use labsim::node::Node;
 use labsim::sync::{Condvar, Mutex};
 use labsim::{Config, channel, simulate, thread};
+use runner::report::write_run_page;
 use story::{Origin, Story};
 use tests::check::{Code, Finding};
 use tests::harness::Lab;
-use tests::run::run_recorded;
 use tests::suites::{LabTest, PART_2A, Setup};
+
+use super::runs::run_recorded;
 
 const PAUSE: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(6);
@@ -220,11 +222,11 @@ fn the_page_of_a_stall_marks_the_repeated_requests() {
         lab.end(Finding::quoting(Code::TestFails, "no result").waited_since(Duration::ZERO))
     }
     const TEST: &LabTest = &lab_test(body);
-    let (result, record) = run_recorded(TEST, 0);
+    let (report, record) = run_recorded(TEST, 0);
     let repeated = record.events.iter().filter(|event| event.field("is_repetition").is_some());
-    assert_eq!(repeated.filter(|send| send.text_of("method") == Some("Work")).count(), 10, "{:#?}", result.story);
+    assert_eq!(repeated.filter(|send| send.text_of("method") == Some("Work")).count(), 10, "{:#?}", report.story);
     let mut page = std::fs::File::create(super::html_pages::failure_path("repetitions.html")).unwrap();
-    tests::report::write_page(&result, &record, &mut page).unwrap();
+    write_run_page(&report, &record, &mut page).unwrap();
 }
 
 #[test]
@@ -235,8 +237,8 @@ fn a_stall_that_fills_the_record_is_explained_from_its_start() {
         with_worker(|queue| _ = queue.recv())
     }
     const TEST: &LabTest = &lab_test(|lab| wait_for_retries(lab, server));
-    let (result, record) = run_recorded(TEST, 0);
+    let (report, record) = run_recorded(TEST, 0);
     assert!(record.dropped > 0);
-    let story = result.story.unwrap();
+    let story = report.story.unwrap();
     assert!(story.steps.iter().any(|step| step.text == "`worker` of store exits"), "{story:#?}");
 }

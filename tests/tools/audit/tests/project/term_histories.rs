@@ -1,9 +1,11 @@
 //! Tests that the reference Raft follows scripted sequences of leaders (`TermHistory`), and that the services'
 //! adversary tests use such sequences.
 
+use runner::run::Outcome;
 use tests::harness::{Lab, Retry, TermHistory, command};
-use tests::run::{Mode, run_once};
 use tests::suites::{self, LabTest, Setup};
+
+use super::runs::run_once;
 
 const FOLLOWED: &str = "the servers followed a history of terms";
 const NOT_FOLLOWED: &str = "the servers did not follow a history of terms";
@@ -16,8 +18,8 @@ fn test_with(servers: usize, body: fn(&Lab)) -> &'static LabTest {
 fn check(servers: usize, body: fn(&Lab)) {
     let test = test_with(servers, body);
     for seed in 0..10 {
-        let result = run_once(test, seed, Mode::Simulated);
-        assert_eq!((result.broken, result.unknown), (None, None), "seed {seed}");
+        let outcome = run_once(test, seed).outcome;
+        assert!(matches!(outcome, Outcome::Passed), "seed {seed}: {outcome:?}");
     }
 }
 
@@ -80,7 +82,7 @@ fn a_raft_with_check_quorum_gets_a_note_about_the_histories_that_it_misses() {
         lab.restart_all();
         act_out(lab, &TermHistory::new().term(0, 1, &[]).term(1, 1, &[2]).term(2, 1, &[1]).term(1, 1, &[0, 2]));
     });
-    let notes = run_once(test, 0, Mode::Simulated).warnings;
+    let notes = run_once(test, 0).remarks;
     assert!(notes.iter().any(|note| note.contains("as with check-quorum")), "{notes:?}");
 }
 
@@ -103,7 +105,7 @@ fn a_failure_describes_only_the_history_of_its_own_round() {
         }
         lab.expect(false, "Leaders.4", || "the test fails".to_owned());
     });
-    let message = run_once(test, 0, Mode::Simulated).broken.unwrap().message;
+    let message = run_once(test, 0).finding().unwrap().message();
     assert!(message.contains("takes 1 call, and replicates to all servers"), "{message}");
     assert!(!message.contains("takes 0 calls"), "{message}");
 }
@@ -113,7 +115,7 @@ fn the_reference_services_follow_the_histories_of_their_adversary_tests() {
     const SEEDS: u64 = 5;
 
     for name in ["adversary_rsm", "adversary_vkv", "adversary_3a", "adversary_3b"] {
-        let runs = (0..SEEDS).map(|seed| run_once(suites::find(name).unwrap(), seed, Mode::Simulated));
+        let runs = (0..SEEDS).map(|seed| run_once(suites::find(name).unwrap(), seed));
         let lines = Vec::from_iter(runs.flat_map(|run| run.faults));
         let [followed, missed] =
             [FOLLOWED, NOT_FOLLOWED].map(|text| lines.iter().filter(|line| line.ends_with(text)).count());

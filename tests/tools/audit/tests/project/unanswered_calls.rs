@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use grading::raft_interface::{Bytes, EntryId, Index, StartError, Term};
 use grading::student::{Clerk, Server};
+use grading::watch::FindingLog;
 use labrpc::{ClientEnd, Service};
 use labsim::{Config, channel, simulate, thread};
+use story::Story;
 use tests::check::{Code, Finding};
 use tests::harness::{Lab, RunArtifacts, Setup};
-use tests::story::Story;
-use tests::watch::FindingLog;
 
 /// A clerk that never returns. It asks the servers in `order` in turn, and pauses after each try.
 struct Endless {

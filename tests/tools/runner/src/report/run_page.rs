@@ -64,7 +64,12 @@ pub(crate) fn write_run_record(report: &Report, record: &Record, to: &mut dyn Wr
     write_events(&header.header.evidence, record, to)
 }
 
-pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Write) -> io::Result<()> {
+/// Writes the HTML page of a recorded run.
+///
+/// # Errors
+///
+/// Returns any error from writing to `to`.
+pub fn write_run_page(report: &Report, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     let mut header = header(report, record);
     let of_steps = report.story.iter().flat_map(|story| &story.steps).filter_map(|step| step.place.as_ref());
     if let Some(origin) = &report.origin {

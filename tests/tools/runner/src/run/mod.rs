@@ -49,6 +49,7 @@ pub(crate) use self::harm_search::first_violation;
 pub use self::harm_search::{HarmSearch, HarmSearcher};
 pub use self::interrupt::{interrupted, note_signals};
 pub use self::job::{Job, Jobs, Mode, TestCase};
+pub use self::once::record;
 pub use self::part_search::PartSearch;
 pub use self::pool::{FailFast, Limits, Pool, Setting, VERB};
 pub(crate) use self::result::FailureSignature;
@@ -57,8 +58,7 @@ pub use self::saved::Saved;
 pub use self::scenario::ScenarioFile;
 pub(crate) use self::scenario::path_in;
 pub use self::seeds::{SeedRange, parse_seed};
-pub(crate) use self::shrink::Search;
-pub use self::shrink::{ShrinkBudget, ShrinkResult};
+pub use self::shrink::{Search, ShrinkBudget, ShrinkResult};
 pub use self::swarm_scenario::SwarmScenario;
 pub(crate) use self::variations::{VariationBudget, Variations};
 

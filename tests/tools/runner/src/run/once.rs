@@ -55,6 +55,12 @@ impl Run {
             }
         }
     }
+
+    /// Simulates a job for a benchmark of what checking and recording cost. `watching` selects which checks are on, and
+    /// `record` whether the events are recorded.
+    pub fn watching(job: Job, watching: Watching, record: bool) -> Self {
+        attempt(job, RunOptions { watching, record, ..RunOptions::default() }).0
+    }
 }
 
 /// Retries `attempt` while the host machine keeps it from finishing. If the last try has no verdict either, adds a
@@ -75,7 +81,7 @@ pub(crate) fn until_known<E>(mut attempt: impl FnMut() -> Result<Report, E>) -> 
 
 /// Simulates a job and records its events. `trial`, if given, selects which random decisions (such as faults) happen.
 /// If the run fails, the report lists the events that led there.
-pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
+pub fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
     record_at_most(job, trial, RecordSize::Full, None)
 }
 
@@ -145,12 +151,6 @@ pub(crate) fn scheduler_of(job: Job) -> Scheduler {
 pub(crate) fn run_traced(job: Job) -> (Run, Trace) {
     let (run, trace, _) = attempt(job, RunOptions { trace: true, ..RunOptions::default() });
     (run, trace)
-}
-
-/// Simulates a job for a benchmark of what checking and recording cost. `watching` selects which checks are on, and
-/// `record` whether the events are recorded.
-pub(crate) fn run_watching(job: Job, watching: Watching, record: bool) -> Run {
-    attempt(job, RunOptions { watching, record, ..RunOptions::default() }).0
 }
 
 /// Simulates one attempt at shrinking a failed run: `job` with only the faults and preemptions that `trial` keeps, and

@@ -103,7 +103,7 @@ impl Saved {
     }
 
     /// Replays the saved run in this process, and records its events.
-    pub(crate) fn record(&self, job: Job) -> (Report, Record) {
+    pub fn record(&self, job: Job) -> (Report, Record) {
         let trial = Trial::whole(self.file.kept.clone());
         let (mut report, record) = once::record(Job { seed: self.file.seed, ..job }, Some(&trial));
         let needed = self.file.neighbour_of(report.run.stats.hash, &report.run.decisions.story);

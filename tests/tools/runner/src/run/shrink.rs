@@ -71,12 +71,12 @@ pub struct ShrinkResult {
 }
 
 /// A search for the smallest failing run of one job.
-pub(crate) struct Search<'a> {
+pub struct Search<'a> {
     pool: &'a mut Pool,
     kept: Kept,
     /// The failed run before shrinking. It is the result of a rerun that also checks that servers persist their state
     /// in time.
-    pub(crate) original: Run,
+    pub original: Run,
     budget: ShrinkBudget,
     cpu: Duration,
     /// True if the search is for a report, and every failing run so far is too long to record in full, which writing a
@@ -94,14 +94,14 @@ type ProgressCallback<'a> = &'a dyn Fn(u64, &TrialResult);
 impl<'a> Search<'a> {
     /// Prepares to shrink a failed run, by running `job` once more with the faults and preemptions in `kept`. Returns
     /// `None` after a signal such as Ctrl-C, or if the host machine does not let the run finish.
-    pub(crate) fn begin(pool: &'a mut Pool, job: Job, kept: Kept, budget: ShrinkBudget) -> Option<Self> {
+    pub fn begin(pool: &'a mut Pool, job: Job, kept: Kept, budget: ShrinkBudget) -> Option<Self> {
         let task = Task::Trial { trial: Trial::whole(kept.clone()), checks_disks: true, wanted: None };
         let original = pool.run_batch(job, vec![task])?.pop()?.run;
         Some(Self { pool, kept, original, budget, cpu: Duration::ZERO, lacks_short_run: false, on_progress: None })
     }
 
     /// Shrinks the run, without writing a file. Returns `None` if the shrunk run does not fail again in a new process.
-    pub(crate) fn finish(mut self, path: &str) -> Option<ShrinkResult> {
+    pub fn finish(mut self, path: &str) -> Option<ShrinkResult> {
         let job = self.original.job;
         let shrunk = shrink(self.kept.clone(), self.judge(&self.original), self.budget.steps, &mut self);
         if self.lacks_short_run {

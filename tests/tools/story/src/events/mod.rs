@@ -67,7 +67,8 @@ pub(crate) use self::read::finding_of;
 pub use self::read::{Recorded, read_ndjson, read_ndjson_header};
 pub(crate) use self::server_groups::GroupRecord;
 pub use self::server_groups::{find_server, topology};
-pub(crate) use self::state_replay::{ClusterState, ServerState};
+#[doc(hidden)]
+pub use self::state_replay::{ClusterState, ServerState};
 pub use self::text_log::{LogFormat, write_filtered_log, write_log};
 pub(crate) use self::trace::{Event, Trace};
 #[doc(hidden)]

@@ -11,14 +11,15 @@ use grading::model::{Log, quorum};
 
 /// The state of all servers and their network links, after the events that have been replayed so far.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct ClusterState {
+pub struct ClusterState {
     /// The state of each server, or `None` if it is down or has published nothing since it started.
-    pub(crate) servers: Vec<Option<ServerState>>,
-    pub(crate) down: Vec<bool>,
+    pub servers: Vec<Option<ServerState>>,
+    /// Whether each server is down.
+    pub down: Vec<bool>,
     /// The servers whose threads are frozen.
     pub(crate) paused: Vec<ServerId>,
     /// The directed links that are cut, those of clients included.
-    pub(crate) cut: Vec<(ServerId, ServerId)>,
+    pub cut: Vec<(ServerId, ServerId)>,
     /// The number of servers in the initial configuration, or `None` if all servers are members.
     pub(crate) first_members: Option<usize>,
     /// The latest cluster configuration of each server whose log has, or once had, a configuration entry.
@@ -28,19 +29,26 @@ pub(crate) struct ClusterState {
 }
 
 /// The state of a server since its last start.
-#[derive(Clone, Debug)]
-pub(crate) struct ServerState {
-    pub(crate) term: Term,
-    pub(crate) role: RoleName,
-    pub(crate) vote: Option<ServerId>,
-    pub(crate) log: Log,
-    pub(crate) commit: Index,
-    pub(crate) applied: Index,
+#[derive(Clone, PartialEq, Debug)]
+pub struct ServerState {
+    /// The current term.
+    pub term: Term,
+    /// The role in that term.
+    pub role: RoleName,
+    /// The vote in that term.
+    pub vote: Option<ServerId>,
+    /// The log after the snapshot.
+    pub log: Log,
+    /// The commit index.
+    pub commit: Index,
+    /// The last index that was delivered to the service.
+    pub applied: Index,
     /// The last log index that the server may have on its disk.
-    pub(crate) saved: Index,
+    pub saved: Index,
     /// The term and the vote that the server may have on its disk, if they were recorded.
-    pub(crate) disk: Option<(Term, Option<ServerId>)>,
-    pub(crate) progress: Vec<PeerProgress>,
+    pub disk: Option<(Term, Option<ServerId>)>,
+    /// A leader's progress for each peer.
+    pub progress: Vec<PeerProgress>,
 }
 
 impl ServerState {
@@ -65,7 +73,8 @@ impl ServerState {
 }
 
 impl ClusterState {
-    pub(crate) fn new(servers: usize) -> Self {
+    /// Creates the state of a cluster with this number of servers, before any event.
+    pub fn new(servers: usize) -> Self {
         Self { servers: vec![None; servers], down: vec![false; servers], ..Self::default() }
     }
 
@@ -77,7 +86,8 @@ impl ClusterState {
         (node.0 as usize) < self.servers.len()
     }
 
-    pub(crate) fn server(&self, server: ServerId) -> Option<&ServerState> {
+    /// Returns the state of a server, or `None` if it is down or has published nothing since it started.
+    pub fn server(&self, server: ServerId) -> Option<&ServerState> {
         self.servers.get(server.0 as usize)?.as_ref()
     }
 
@@ -145,6 +155,11 @@ impl ClusterState {
     }
 
     /// Updates the cluster's state with the next recorded event.
+    pub fn replay(&mut self, event: &labsim::record::Event) {
+        self.step(&TypedEvent::decode(event));
+    }
+
+    /// Like [`replay`](Self::replay), for an event that is already decoded.
     pub(crate) fn step(&mut self, event: &TypedEvent<'_>) {
         if let What::Link { from, to, is_cut, .. } = event.what {
             self.cut.retain(|link| *link != (from, to));

@@ -7,14 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use grading::check::Code;
 use grading::suites::{LabTest, PART_1A, Part, Registry, find};
+use runner::run::{Job, Mode, Report, Run};
 use single_tests::student::Answer::{Maybe, NoKey, Stored, WrongVersion};
 use single_tests::student::Programs;
-use tests::run::{Job, Mode, Run};
 
 use self::flaws::Flaw;
+use super::runs::run_recorded;
 
 /// Runs a test on `programs` in place of the solution.
-fn run(test: &'static LabTest, programs: &'static dyn Programs, seed: u64, mode: Mode) -> Run {
+fn run(test: &'static LabTest, programs: &'static dyn Programs, seed: u64, mode: Mode) -> Report {
     static TURN: std::sync::Mutex<()> = std::sync::Mutex::new(());
     static CHOSEN: std::sync::Mutex<Option<(&LabTest, &dyn Programs)>> = std::sync::Mutex::new(None);
     let _turn = TURN.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
@@ -24,7 +25,8 @@ fn run(test: &'static LabTest, programs: &'static dyn Programs, seed: u64, mode:
         labsim::environment::set(programs);
         (test.body)(lab);
     };
-    Run::once(Job { test: Box::leak(Box::new(LabTest { body, ..*test })), seed }, mode, Default::default())
+    let test = Box::leak(Box::new(LabTest { body, ..*test }));
+    if mode == Mode::Recorded { run_recorded(test, seed).0 } else { Run::once(Job::new(test, seed), mode).into() }
 }
 
 #[test]
@@ -33,8 +35,8 @@ fn a_solution_of_another_design_passes_all_tests_and_steps() {
     assert!(tests.len() > 20, "{} tests", tests.len());
     let seeds = std::env::var("LAB_SEEDS").map_or(3, |seeds| seeds.parse().expect("LAB_SEEDS is a number"));
     for (test, seed) in tests.iter().flat_map(|test| (0..seeds).map(move |seed| (test, seed))) {
-        let run = run(test, second_solution::PROGRAMS, seed, Mode::Simulated);
-        assert_eq!((&run.finding, &run.warnings), (&None, &vec![]), "{} --seed {seed}", test.name);
+        let run = run(test, second_solution::PROGRAMS, seed, Mode::Simulated).run;
+        assert_eq!((run.finding(), &run.warnings), (None, &vec![]), "{} --seed {seed}", test.name);
     }
 }
 
@@ -43,9 +45,8 @@ fn the_adversaries_make_each_fault_that_the_handout_names() {
     for name in ["adversary_1a", "adversary_1b"] {
         let mut faults = BTreeSet::new();
         for seed in 0..10 {
-            let (run, record) =
-                Run::recorded(Job { test: find(name).expect("it is a test"), seed }, Default::default());
-            assert_eq!(run.finding, None, "{name} --seed {seed}");
+            let (report, record) = run_recorded(find(name).expect("it is a test"), seed);
+            assert_eq!(report.run.finding(), None, "{name} --seed {seed}");
             let (mut arrived, mut latest) = (BTreeSet::new(), BTreeMap::new());
             for event in &record.events {
                 let ([call, from], leg) = (["call", "from"].map(|field| event.number_of(field)), event.text_of("leg"));
@@ -119,14 +120,10 @@ fn each_flaw_is_named_by_a_test_and_told_in_its_story() {
     let mut wrong = Vec::new();
     for (flaw, test, code, words) in rows {
         let flaw: &'static Flaw = Box::leak(Box::new(flaw));
-        let run = run(find(test).expect("it is a test"), flaw, 0, Mode::Recorded);
-        let story =
-            run.story.iter().flat_map(|story| &story.steps).map(|step| &*step.text).collect::<Vec<_>>().join("\n");
-        if run.finding.as_ref().map(|finding| finding.code) != Some(code) || !story.contains(words) {
-            wrong.push(format!(
-                "{flaw:?} in {test}: {:?}\n{story}",
-                run.finding.as_ref().map(|finding| finding.message())
-            ));
+        let Report { run, story, .. } = run(find(test).expect("it is a test"), flaw, 0, Mode::Recorded);
+        let story = story.iter().flat_map(|story| &story.steps).map(|step| &*step.text).collect::<Vec<_>>().join("\n");
+        if run.finding().map(|finding| finding.code) != Some(code) || !story.contains(words) {
+            wrong.push(format!("{flaw:?} in {test}: {:?}\n{story}", run.finding().map(|finding| finding.message())));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
