@@ -193,9 +193,9 @@ impl Sweep {
                 (false, true) => text = after.dedup.remarks(run),
                 (false, false) => after.remarks += &after.dedup.short_remarks(run),
             }
-            sweep_record::mark_untimed(&mut summary.line);
-            summary.line.swept_us = micros(*wall + begun.elapsed());
-            card.strip(&mut summary.line);
+            sweep_record::mark_untimed(&mut summary);
+            summary.swept_us = micros(*wall + begun.elapsed());
+            card.strip(&mut summary);
             add(record, &summary.whole());
             card.count(&summary);
             // With `--verbose`, report each test's first failure immediately.

@@ -69,7 +69,7 @@ pub(crate) use self::own_output::transcript;
 pub use self::points::PartPoints;
 pub(crate) use self::possible_causes::explanation;
 pub(crate) use self::run_facts::runs_of;
-pub use self::run_json::{RunLine, RunSummary, Verdict};
+pub use self::run_json::{RunSummary, Verdict};
 pub(crate) use self::run_page::{store_page, write_page_of_error, write_run_record};
 pub use self::run_page::{write_page_of, write_run_page};
 pub(crate) use self::run_report::{full_report, guided_report, warning_report};

@@ -9,7 +9,6 @@
 //! appear only in results files.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Deref;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -30,9 +29,9 @@ pub enum Verdict {
     Unknown,
 }
 
-/// The verdict and statistics of one run, as stored in a line of JSON.
+/// The verdict, statistics and findings of one run, as stored in JSON. Lines of earlier releases have no findings.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct RunLine {
+pub struct RunSummary {
     /// The name of the test.
     pub test: String,
     /// The part of a lab that the test belongs to, such as `2b`.
@@ -80,33 +79,7 @@ pub struct RunLine {
     /// of the sweep do not count.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub swept_us: u64,
-}
 
-impl RunLine {
-    /// Formats the run as the JSON line that `--json` prints. It omits the fields that are only written to the results
-    /// file, such as coverage goals and resource usage.
-    pub fn json(&self) -> String {
-        self.printed().whole()
-    }
-
-    fn printed(&self) -> Self {
-        let (sights, spent) = (BTreeSet::new(), BTreeMap::new());
-        Self { sights, spent, died: false, stopped: false, swept_us: 0, ..self.clone() }
-    }
-
-    /// Formats the run as JSON with all fields, for the file that stores the results of many seeds.
-    pub fn whole(&self) -> String {
-        serde_json::to_string(self).expect("strings and numbers are valid JSON")
-    }
-}
-
-/// The verdict, statistics and findings of one run, as stored in JSON. Lines of earlier releases have no findings.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct RunSummary {
-    /// The verdict and the statistics of the run.
-    #[serde(flatten)]
-    pub line: RunLine,
     /// The finding that failed the run.
     #[serde(flatten)]
     pub(crate) finding: FindingFields,
@@ -202,26 +175,20 @@ impl RunSummary {
     /// Formats the run and its findings as the JSON line that `--json` prints. It omits the fields that are only
     /// written to the results file, such as coverage goals and resource usage.
     pub fn json(&self) -> String {
-        Self { line: self.line.printed(), ..self.clone() }.whole()
+        let printed = Self {
+            sights: BTreeSet::new(),
+            spent: BTreeMap::new(),
+            died: false,
+            stopped: false,
+            swept_us: 0,
+            ..self.clone()
+        };
+        printed.whole()
     }
 
     /// Formats the run as JSON with all fields, for the file that stores the results of many seeds.
     pub fn whole(&self) -> String {
         serde_json::to_string(self).expect("strings and numbers are valid JSON")
-    }
-}
-
-impl Deref for RunSummary {
-    type Target = RunLine;
-
-    fn deref(&self) -> &RunLine {
-        &self.line
-    }
-}
-
-impl From<RunLine> for RunSummary {
-    fn from(line: RunLine) -> Self {
-        Self { line, finding: FindingFields::default(), warnings: Vec::new(), harm: None, continuation: None }
     }
 }
 
@@ -232,7 +199,7 @@ impl From<&Run> for RunSummary {
             Outcome::Failed(failure) => (Verdict::Fail, Some(failure.finding.message())),
             Outcome::Unknown(why) => (Verdict::Unknown, Some(why.clone())),
         };
-        let line = RunLine {
+        Self {
             test: run.job.case.to_string(),
             part: run.job.case.test.part.name.to_owned(),
             seed: run.job.seed,
@@ -252,11 +219,7 @@ impl From<&Run> for RunSummary {
             died: run.process.has_died(),
             stopped: run.had_to_be_stopped(),
             swept_us: 0,
-        };
-        let finding = run.finding().map(FindingFields::of).unwrap_or_default();
-        Self {
-            line,
-            finding,
+            finding: run.finding().map(FindingFields::of).unwrap_or_default(),
             warnings: run.warnings.iter().map(WarningLine::of).collect(),
             harm: run.finding().and_then(Harm::of),
             // Drop the continuation if `--check-determinism` has replaced the violation with its own finding.
@@ -294,13 +257,14 @@ mod tests {
         let mut run = Run::sample("rpc_bytes_2b", u64::MAX - 1, Some(finding));
         run.stats.goals.insert(Goal::Election);
         run.stats.usage.insert("calls".to_owned(), ResourceUsage { most: 7, allowed: 8, is_usual: false });
-        let line = RunSummary::from(&run).line;
+        let line = RunSummary::from(&run);
         assert!(line.sights.contains(&Goal::Election) && !line.spent.is_empty(), "{line:?}");
-        assert_eq!(serde_json::from_str::<RunLine>(&line.whole()).expect("it is one"), line);
+        assert_eq!(serde_json::from_str::<RunSummary>(&line.whole()).expect("it is one"), line);
 
         // Other programs parse the output of `--json`, so it must have exactly these keys.
         let printed: serde_json::Map<_, _> = serde_json::from_str(&line.json()).expect("it is an object");
-        let keys = "test part seed verdict kind rule message virtual_us wall_us cpu_us steps rpcs bytes hash";
+        let keys = "test part seed verdict kind rule message virtual_us wall_us cpu_us steps rpcs bytes hash \
+                    code class headline node peer term index actual expected figure thread place warnings";
         assert_eq!(printed.keys().map(String::as_str).collect::<BTreeSet<_>>(), keys.split(' ').collect());
         assert!(line.json().starts_with(r#"{"test":"rpc_bytes_2b","part":"2b","seed":"18446744073709551614","#));
         assert_eq!(printed["kind"], "promised_before_persisted");
@@ -314,7 +278,6 @@ mod tests {
             Run { warnings: vec![Finding::new(Code::HeartbeatLate)], ..Run::sample("count_2b", 0, Some(finding)) };
         let summary = RunSummary::from(&run);
         assert_eq!(serde_json::from_str::<RunSummary>(&summary.whole()).expect("it is one"), summary);
-        assert_eq!(serde_json::from_str::<RunLine>(&summary.whole()).expect("it has each key"), summary.line);
         let json: serde_json::Value = serde_json::from_str(&summary.json()).expect("it is JSON");
         assert_eq!([&json["code"], &json["class"], &json["rule"]], ["term-falls", "safety", "Monotone"]);
         assert_eq!([&json["node"], &json["actual"]], [1, u64::MAX]);
@@ -330,7 +293,7 @@ mod tests {
             (Kind::Panic, "LockHeld", Class::Failure),
         ] {
             let run = Run::sample("count_2b", 0, Some(Finding::from(&Violation::new(kind, rule, ""))));
-            let summary: RunSummary = serde_json::from_str(&RunSummary::from(&run).line.json()).expect("it is a run");
+            let summary = RunSummary { finding: FindingFields::default(), ..RunSummary::from(&run) };
             assert_eq!(summary.class(), Some(class), "{rule}");
         }
     }
@@ -339,7 +302,7 @@ mod tests {
     fn what_another_release_has_seen_is_left_out() {
         let line = r#"{"test":"a","part":"2a","seed":"7","verdict":"pass","kind":null,"rule":null,"message":null,
             "virtual_us":1,"wall_us":2,"cpu_us":3,"steps":4,"rpcs":5,"bytes":6,"hash":"0","sights":["View","Comet"]}"#;
-        let line: RunLine = serde_json::from_str(line).expect("it is a run");
+        let line: RunSummary = serde_json::from_str(line).expect("it is a run");
         assert_eq!((line.seed, line.sights), (7, BTreeSet::from([Goal::View])));
     }
 }

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 pub(super) use self::results_folder::SweepStore;
 pub(super) use self::run_set::RunSet;
 pub(super) use self::writer::RecordWriter;
-use crate::report::{Bugs, Card, RunLine, RunSummary, ShardLabel, Verdict};
+use crate::report::{Bugs, Card, RunSummary, ShardLabel, Verdict};
 use crate::run::{FailFast, Mode, PartSearch, SeedRange, strictness};
 use grading::check::{Class, Kind};
 use grading::suites::{Registry, points_digest};
@@ -284,9 +284,9 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
             ));
         }
         if let Ok(mut run) = serde_json::from_slice::<RunSummary>(&line) {
-            mark_untimed(&mut run.line);
+            mark_untimed(&mut run);
             if run.verdict == Verdict::Fail {
-                run.line.kind.get_or_insert(Kind::Harness); // Any failing run must fail the report card.
+                run.kind.get_or_insert(Kind::Harness); // Any failing run must fail the report card.
             }
             file.runs += 1;
             *file.shards.last_mut().filter(|_| is_in_shard).map_or(&mut unlabelled_runs, |(_, runs)| runs) += 1;
@@ -340,7 +340,7 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
 /// Sets the `died` flag of a run's result if it shows no operations and no virtual time, which means that its process
 /// died or that it was skipped. `--json` output lacks that flag, and without it such a run would be named as the
 /// shortest failure.
-pub(super) fn mark_untimed(run: &mut RunLine) {
+pub(super) fn mark_untimed(run: &mut RunSummary) {
     run.died |= run.steps == 0 && run.virtual_us == 0;
 }
 

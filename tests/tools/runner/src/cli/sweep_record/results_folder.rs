@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::{RecordWriter, SweepFile, SweepPlan, SweepResults, read};
-use crate::report::RunLine;
+use crate::report::RunSummary;
 use crate::run::paths::{DEFAULT_FOLDER, lab_folder};
 use grading::suites::Registry;
 
@@ -206,7 +206,7 @@ fn last_run(path: &Path) -> Option<(String, u64)> {
     let mut tail = Vec::new();
     file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES))).ok()?;
     file.read_to_end(&mut tail).ok()?;
-    let run = tail.rsplit(|byte| *byte == b'\n').find_map(|line| serde_json::from_slice::<RunLine>(line).ok())?;
+    let run = tail.rsplit(|byte| *byte == b'\n').find_map(|line| serde_json::from_slice::<RunSummary>(line).ok())?;
     Some((run.test, run.seed))
 }
 

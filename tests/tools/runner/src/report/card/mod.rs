@@ -14,7 +14,7 @@ use std::time::Duration;
 pub(crate) use self::remarks::NO_VIEWS;
 use super::part_safety::{PartSafety, TestSafety};
 use super::points::{PartPoints, Points};
-use super::run_json::{RunLine, RunSummary, Verdict};
+use super::run_json::{RunSummary, Verdict};
 use crate::run::{Job, PartSearch, TestCase};
 use grading::check::{Kind, ResourceUsage, Rule};
 use grading::suites::{Part, Registry, course};
@@ -42,7 +42,7 @@ pub struct Tally {
 }
 
 impl Tally {
-    fn add(&mut self, run: &RunLine) {
+    fn add(&mut self, run: &RunSummary) {
         self.runs += 1;
         self.failed += u64::from(run.verdict == Verdict::Fail);
         self.unknown += u64::from(run.verdict == Verdict::Unknown);
@@ -161,7 +161,7 @@ impl Card {
 
     /// Shortens a run's line for the results file, by removing the coverage goals that earlier runs of the test have
     /// already reached and the resource measurements that do not set a new maximum.
-    pub fn strip(&self, run: &mut RunLine) {
+    pub fn strip(&self, run: &mut RunSummary) {
         let Some(row) = self.rows.get(&run.test) else { return };
         run.sights.retain(|goal| !row.goals.contains(goal));
         run.spent.retain(|what, usage| row.usage.get(what).is_none_or(|known| known.most < usage.most));
