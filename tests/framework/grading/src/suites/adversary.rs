@@ -38,17 +38,22 @@ pub(super) const TESTS: &[LabTest] = &[
 /// The adversary's recipe (its choice of faults) for each test in [`TESTS`], in the same order.
 const RECIPES: [&Recipe; 7] = [&RECIPE_2A, &RECIPE_2B, &RECIPE_2C, &RECIPE_2D, &RECIPE_2E, &RECIPE_3A, &RECIPE_3B];
 
-/// Returns the scenario names of the adversary test called `name`, or an empty list for any other test.
-pub(super) fn scenarios(name: &str) -> Vec<&'static str> {
-    let Some((test, recipe)) = TESTS.iter().zip(RECIPES).find(|(test, _)| test.name == name) else { return Vec::new() };
-    let mut names = Vec::from_iter(recipe.scenarios().map(|kind| kind.name()));
-    if [PART_3A, PART_3B].contains(&test.part) {
-        names.extend(HISTORY_ROUNDS);
+impl LabTest {
+    /// Returns the names of this test's scenarios (scripted sequences of faults), in the order of their numbers. Only
+    /// adversary tests have any.
+    pub fn scenarios(&self) -> Vec<&'static str> {
+        let Some((test, recipe)) = TESTS.iter().zip(RECIPES).find(|(test, _)| test.name == self.name) else {
+            return Vec::new();
+        };
+        let mut names = Vec::from_iter(recipe.scenarios().map(|kind| kind.name()));
+        if [PART_3A, PART_3B].contains(&test.part) {
+            names.extend(HISTORY_ROUNDS);
+        }
+        if test.part == PART_2B {
+            names.extend(LAST_ROUNDS_2B.map(|(name, _)| name));
+        }
+        names
     }
-    if test.part == PART_2B {
-        names.extend(LAST_ROUNDS_2B.map(|(name, _)| name));
-    }
-    names
 }
 
 /// 2A. Tests elections in scenarios that cut links, start threads late, and lose, delay or duplicate messages. It

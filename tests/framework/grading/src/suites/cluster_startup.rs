@@ -14,7 +14,7 @@ pub const FIRST_MEMBERS: [usize; 3] = [0, 1, 2];
 
 impl LabTest {
     /// Runs this test in the current simulation. `setup` is the test's setup for the simulation's seed. `file` is the
-    /// scenario file that was passed to [`test_of_script`](super::Registry::test_of_script), if any.
+    /// scenario file that was passed to [`of_script`](Self::of_script), if any.
     #[doc(hidden)]
     pub fn play(&self, setup: &Setup, artifacts: RunArtifacts, file: Option<&Script>) {
         let mut added = file.cloned().map(Arc::new);

@@ -14,7 +14,6 @@ mod linked_lab;
 mod parts_and_points;
 mod passage;
 mod run_limits;
-mod single_scenario;
 mod swarm;
 
 pub use course_config::{Weights, workspace_around};
@@ -186,10 +185,9 @@ impl Registry {
         self.tests.iter().copied()
     }
 
-    /// Returns the test or the step with this full name. The name may also select a single scenario of a
-    /// fault-injecting test.
+    /// Returns the test or the step with this full name.
     pub fn find(&self, name: &str) -> Option<&'static LabTest> {
         let is_named = |test: &&LabTest| test.name == name;
-        self.all().find(is_named).or_else(|| self.with_steps().find(is_named)).or_else(|| self.find_only(name))
+        self.all().find(is_named).or_else(|| self.with_steps().find(is_named))
     }
 }

@@ -2,7 +2,7 @@
 
 use scenario_file::{Action, Event, Moment, Part as ScriptPart, Script};
 
-use super::{LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Part, Registry, Service, Setup};
+use super::{LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Part, Service, Setup};
 use super::{compiled_tests, test};
 use crate::adversary::{generate, script};
 use crate::harness::Lab;
@@ -53,25 +53,20 @@ impl LabTest {
     pub fn generated_script(&self, seed: u64) -> Option<Script> {
         TESTS.iter().any(|swarm| swarm.name == self.name).then(|| script_of(self.part, self.name, seed))?
     }
-}
 
-impl Registry {
-    /// Returns the test that plays a scenario file: the test that the file names, or else a new test called `scenario`.
-    /// Pass the script to that test's [`play`](LabTest::play).
+    /// Returns the test that plays a scenario file: `named`, if the file names a test, or else a new test called
+    /// `scenario`. Pass the script to that test's [`play`](Self::play).
     ///
     /// # Errors
     ///
-    /// If the file names an unknown test, or has a step that does not fit the test.
+    /// If the file has a step that does not fit the test.
     #[doc(hidden)]
-    pub fn test_of_script(&self, script: &Script) -> Result<&'static LabTest, String> {
-        let Some(name) = &script.test else {
+    pub fn of_script(script: &Script, named: Option<&'static Self>) -> Result<&'static Self, String> {
+        let Some((name, test)) = script.test.as_ref().zip(named) else {
             let own = compiled_tests().map(|test| test.part).find(|part| part.name == script.part().name());
             let test = test(own.expect("each part has tests"), "scenario", script::setup_of(script), play);
             return Ok(Box::leak(Box::new(test.shows("the statements in a scenario file"))));
         };
-        let test = self
-            .find(name)
-            .ok_or_else(|| format!("there is no test `{name}`; run `cargo lab list` to see all tests"))?;
         let (setup, part) = (test.setup.under(script.seed.unwrap_or(0)), ScriptPart::named(test.part.name));
         let has_service = matches!(setup.service, Service::KeyValue { .. });
         for (step, line) in script.steps.iter().zip(&script.lines) {

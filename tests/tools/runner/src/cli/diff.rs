@@ -151,8 +151,8 @@ impl Side {
             title(&(name + remark), run.violation().as_ref())
         };
         // If the scenario file adds steps to a test, a seed given as the other run refers to the unmodified test.
-        let is_added = run.job.case.file.is_some_and(|file| file.script.test.is_some());
-        let test = if is_added { run.job.case.test.name.to_owned() } else { run.job.case.to_string() };
+        let case = run.job.case;
+        let test = case.file.and_then(|file| file.script.test.clone()).unwrap_or_else(|| case.to_string());
         Ok(Self { test, title, record, is_cut: false })
     }
 }

@@ -13,7 +13,7 @@ use plumbing::cargo;
 use super::run::earlier_sweep;
 use crate::debug::{latest_failure, launch};
 use crate::run::own_test::{self, FIND, OwnTest};
-use crate::run::parse_seed;
+use crate::run::{TestCase, parse_seed};
 
 /// How many bytes at the start of a file are searched for a test name.
 const HEAD_BYTES: u64 = 16 << 10;
@@ -21,7 +21,7 @@ const HEAD_BYTES: u64 = 16 << 10;
 /// If the command names one of the student's own tests, runs it in that test's executable. Otherwise returns `None`.
 pub(super) fn forward(root: &Path, command: &ArgMatches, registry: &Registry) -> Result<Option<ExitCode>, String> {
     let mut names = mentioned_names(root, command, registry);
-    names.retain(|name| registry.find(name).is_none() && parse_seed(name).is_err());
+    names.retain(|name| TestCase::find(registry, name).is_none() && parse_seed(name).is_err());
     names.retain(|name| registry.parts.iter().all(|part| part.name != name));
 
     for name in names {

@@ -116,7 +116,8 @@ impl TestCase {
 
     /// Returns the test's setup, restricted to the selected fault scenario if there is one.
     pub(crate) fn setup(self) -> Setup {
-        Setup { only: self.scenario.or(self.test.setup.only), ..self.test.setup }
+        let scenario = self.file.map_or(self.scenario, |file| file.scenario);
+        Setup { only: scenario.or(self.test.setup.only), ..self.test.setup }
     }
 
     /// Returns the points for passing this test case. Only a whole test earns any.

@@ -9,6 +9,7 @@ use grading::suites::{LabTest, Registry};
 use parking_lot::Mutex;
 use scenario_file::{ParseError, Script};
 
+use super::job::TestCase;
 use super::paths::scenario_of;
 use super::sources::{quoted, root};
 
@@ -27,6 +28,8 @@ pub struct ScenarioFile {
     pub(crate) script: Script,
     /// The test that runs the script: the test that the file names, or else one built from the file's cluster settings.
     pub(crate) test: &'static LabTest,
+    /// The number of the only fault scenario of that test to run, if the file selects one with `--only`.
+    pub(crate) scenario: Option<u64>,
 }
 
 impl ScenarioFile {
@@ -47,11 +50,11 @@ impl ScenarioFile {
         let text = text.replace("\r\n", "\n");
         let lines = text.split(['\n', '\r']).map(|line| line.split('#').next().unwrap_or_default().trim());
         let text = Vec::from_iter(lines).join("\n").trim_end().to_owned();
-        let test = registry.test_of_script(&script).map_err(|error| {
-            let unknown = script.test.as_ref().filter(|name| registry.find(name).is_none());
-            format!("{path}, {}", unknown.map_or(error, |name| unknown_test(registry, name, &text)))
-        })?;
-        Ok(Box::leak(Box::new(Self { path: path.to_owned(), text, script, test })))
+        let in_file = |error| format!("{path}, {error}");
+        let named = script.test.as_ref().map(|name| named_case(registry, name, &text)).transpose().map_err(in_file)?;
+        let test = LabTest::of_script(&script, named.map(|case| case.test)).map_err(in_file)?;
+        let scenario = named.and_then(|case| case.scenario);
+        Ok(Box::leak(Box::new(Self { path: path.to_owned(), text, script, test, scenario })))
     }
 
     /// Reads a scenario file. The path may also be relative to the root of the workspace, as it is in reports. A process
@@ -100,18 +103,18 @@ impl ScenarioFile {
     }
 }
 
-/// Returns the error for a scenario file whose `test` line names an unknown test.
-fn unknown_test(registry: &Registry, name: &str, text: &str) -> String {
+/// Returns the test case that the `test` line of a scenario file names. An error cites that line of the file's `text`.
+fn named_case(registry: &Registry, name: &str, text: &str) -> Result<TestCase, String> {
     let is_its_line = |line: &str| line.to_lowercase().split_whitespace().any(|word| word.ends_with("test"));
     let line = 1 + text.lines().position(is_its_line).unwrap_or(0);
     let (whole, only) = name.split_once(" --only ").map_or((name, None), |(whole, only)| (whole, only.parse().ok()));
-    if let Some(Err(error)) = registry.find(whole).zip(only).map(|(test, number)| test.only(number)) {
-        return format!("line {line}: {error}");
+    if let Some(test) = registry.find(whole) {
+        return TestCase::new(test, only).map_err(|error| format!("line {line}: {error}"));
     }
     let likeness = |test: &&LabTest| strsim::jaro_winkler(&whole.to_lowercase(), test.name);
     let nearest = registry.all().max_by(|one, other| likeness(one).total_cmp(&likeness(other)));
     let hint = nearest.map_or(String::new(), |test| format!("did you mean `{}`? ", test.name));
-    format!("line {line}: there is no test `{whole}`; {hint}`cargo lab list` shows all tests")
+    Err(format!("line {line}: there is no test `{whole}`; {hint}`cargo lab list` shows all tests"))
 }
 
 /// Unquotes `name` as a shell would, and returns the result if it is the path of a scenario file.

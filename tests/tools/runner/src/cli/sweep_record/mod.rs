@@ -25,7 +25,7 @@ pub(super) use self::results_folder::SweepStore;
 pub(super) use self::run_set::RunSet;
 pub(super) use self::writer::RecordWriter;
 use crate::report::{Bugs, Card, RunSummary, ShardLabel, Verdict};
-use crate::run::{FailFast, Mode, PartSearch, SeedRange, strictness};
+use crate::run::{FailFast, Mode, PartSearch, SeedRange, TestCase, strictness};
 use grading::check::{Class, Kind};
 use grading::suites::{Registry, points_digest};
 use grading::watch::Strictness;
@@ -113,7 +113,8 @@ impl PlanVersion1 {
     fn upgrade(self, registry: &Registry) -> SweepPlan {
         let mut runs = RunSet::default();
         for test in &self.tests {
-            let graded = || SeedRange { first: 0, end: registry.find(test).map_or(0, |test| test.seeds()) };
+            let graded =
+                || SeedRange { first: 0, end: TestCase::find(registry, test).map_or(0, |case| case.test.seeds()) };
             runs.add(test, self.seeds.parse().unwrap_or_else(|_| graded()));
         }
         SweepPlan {
