@@ -17,7 +17,7 @@ pub(crate) fn adapt(files: &mut Files, course: &Course, parts: &[&Part]) -> Resu
         let path = Path::new(folder).join("Cargo.toml");
         remove_inherited_lints(files, &path)?;
         enable_unit_tests(files, &path)?;
-        list_allowed_crates(files, &path, name, &course.hand_in.dependencies)?;
+        list_allowed_crates(files, &path, name, &course.submission.dependencies)?;
     }
     remove_inherited_lints(files, Path::new(TESTS_MANIFEST))
 }

@@ -35,8 +35,8 @@ pub struct Course {
     #[serde(skip)]
     pub labs: Vec<Lab>,
     /// The restrictions on submissions.
-    #[serde(default = "default_submission_rules")]
-    pub hand_in: SubmissionRules,
+    #[serde(default = "default_submission_rules", rename = "hand_in")]
+    pub submission: SubmissionRules,
     /// The files that students are given.
     #[serde(default = "default_starter")]
     pub starter: StarterFiles,
@@ -218,7 +218,7 @@ impl StarterFiles {
 }
 
 fn default_submission_rules() -> SubmissionRules {
-    Course::default().hand_in
+    Course::default().submission
 }
 
 fn default_starter() -> StarterFiles {

@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn the_advice_for_a_logging_crate_names_the_alternatives() {
-        let advice = |name| Course::default().hand_in.advice("raft/Cargo.toml", name);
+        let advice = |name| Course::default().submission.advice("raft/Cargo.toml", name);
         for name in ["tracing", "tracing-subscriber", "slog", "env_logger"] {
             assert!(advice(name).contains("`log` crate") && advice(name).contains("`labsim::note!`"), "{name}");
         }

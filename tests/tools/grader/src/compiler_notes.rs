@@ -40,7 +40,7 @@ fn on_missing_crate(workspace: &Workspace, folder: &str, messages: &str) -> Opti
     let (missed, _) = messages.split_once("unlinked crate `")?.1.split_once('`')?;
     let manifest = manifest(workspace, folder)?;
     let given = manifest.get("dependencies")?.as_table_like()?.iter().map(|(name, _)| name);
-    let allowed = BTreeSet::from_iter(given.chain(workspace.course.hand_in.dependencies.iter().map(String::as_str)));
+    let allowed = BTreeSet::from_iter(given.chain(workspace.course.submission.dependencies.iter().map(String::as_str)));
     let allowed = Vec::from_iter(allowed).join(", ");
     Some(format!("`{missed}` is not an allowed dependency of {folder}. The allowed crates are: {allowed}."))
 }
@@ -52,7 +52,7 @@ fn on_versions(workspace: &Workspace, folder: &str, files: &Files, messages: &st
     let sources = files.iter().filter(|(path, _)| path.starts_with(Path::new(folder).join("src")));
     let sources = String::from_iter(sources.map(|(_, bytes)| String::from_utf8_lossy(bytes)));
     let has_misfit = MISFITS.iter().any(|code| messages.contains(&format!("error[{code}]")));
-    let mut versions = Vec::from_iter(workspace.course.hand_in.dependencies.iter().filter_map(|name| {
+    let mut versions = Vec::from_iter(workspace.course.submission.dependencies.iter().filter_map(|name| {
         let entry = declared.get(name).filter(|entry| entry.get("path").is_none())?;
         let version = entry.as_str().or_else(|| entry.get("version")?.as_str())?;
         let path = format!("{}::", name.replace('-', "_"));

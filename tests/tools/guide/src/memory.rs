@@ -33,8 +33,8 @@ pub(crate) struct PartMemory {
     /// The test and seed of the most recent failure, which the next round runs first.
     pub(crate) failed: Option<(String, u64)>,
     /// The violations that the student has skipped and that are not known to be fixed.
-    #[serde(default)]
-    pub(crate) passed_over: Vec<SkippedViolation>,
+    #[serde(default, rename = "passed_over")]
+    pub(crate) skipped: Vec<SkippedViolation>,
 }
 
 /// A safety violation that the student has chosen to skip in one part, after a search found no harm.
@@ -81,14 +81,14 @@ impl Memory {
 
     /// Returns the violations that the student has skipped in a part.
     pub fn skipped_violations(&self, part: &str) -> Vec<SkippedViolation> {
-        self.of(part).passed_over
+        self.of(part).skipped
     }
 
     /// Records that the student has skipped a violation in a part.
     pub fn skip_violation(&mut self, part: &str, entry: SkippedViolation) {
         self.change(part, |part| {
-            part.passed_over.retain(|known| known.code != entry.code || known.scope != entry.scope);
-            part.passed_over.push(entry);
+            part.skipped.retain(|known| known.code != entry.code || known.scope != entry.scope);
+            part.skipped.push(entry);
         });
     }
 

@@ -137,7 +137,7 @@ impl<E: Examiner> Walk<'_, E> {
             } else if known.graded.is_some() || self.is_before_chosen(at) {
                 if known.sampled.as_ref() != Some(&stage.digest) {
                     // A skipped violation in a step counts as fixed only if the step passes with every seed.
-                    let has_skipped_step = known.passed_over.iter().any(|entry| entry.scope == Scope::Steps);
+                    let has_skipped_step = known.skipped.iter().any(|entry| entry.scope == Scope::Steps);
                     self.run_steps(at, if has_skipped_step { Depth::Graded } else { Depth::Sample })?;
                 }
                 self.passed.push(at);
@@ -203,8 +203,8 @@ impl<E: Examiner> Walk<'_, E> {
         let met = self.examiner.take_skipped_violations();
         if has_run_all && !self.memory.skipped_violations(&stage.name).is_empty() {
             self.memory.change(&stage.name, |part| {
-                part.passed_over.retain(|entry| entry.scope != scope);
-                part.passed_over.extend(met.into_iter().filter(|entry| entry.scope == scope));
+                part.skipped.retain(|entry| entry.scope != scope);
+                part.skipped.extend(met.into_iter().filter(|entry| entry.scope == scope));
             });
         }
     }
@@ -323,7 +323,7 @@ impl<E: Examiner> Walk<'_, E> {
             count => format!(" and {count} warnings:"),
         };
         // A graded run repeats the harm search, and deducts more points if it finds harm.
-        let result = if known.passed_over.is_empty() { "is done:" } else { "has skipped violations: at most" };
+        let result = if known.skipped.is_empty() { "is done:" } else { "has skipped violations: at most" };
         let score = format!("{} {result} {points} points{ending}", stage.name.to_uppercase());
         [score].into_iter().chain(warnings.into_iter().take(WARNINGS_SHOWN)).collect()
     }

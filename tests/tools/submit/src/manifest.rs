@@ -44,7 +44,7 @@ impl<'a> Manifest<'a> {
         let targets = own.get("target").and_then(Item::as_table_like).into_iter().flat_map(|targets| targets.iter());
         let tables = targets.map(|(_, target)| target).chain([own.as_item()]);
         let tables = tables.filter_map(|table| table.get("dependencies")?.as_table_like());
-        let unavailable = workspace.course.hand_in.unavailable_dependencies(&workspace.root, folder);
+        let unavailable = workspace.course.submission.unavailable_dependencies(&workspace.root, folder);
         for (name, entry) in tables.flat_map(|table| table.iter()) {
             if let Some((_, error)) = unavailable.iter().find(|(missing, _)| missing == name) {
                 errors.push(error.clone());

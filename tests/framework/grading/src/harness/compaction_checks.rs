@@ -24,7 +24,7 @@ pub(super) type Receivers = Arc<Mutex<BTreeSet<usize>>>;
 impl RaftGroup {
     pub(super) fn note_snapshots(&self) {
         let (receivers, group) = (Arc::clone(&self.shared.snapshot_receivers), self.layout().clone());
-        let coverage = Arc::clone(&self.artifacts().sights);
+        let coverage = Arc::clone(&self.artifacts().coverage);
         self.network().observe(move |message| {
             if message.moment == CallPhase::ReplyLeaves
                 && message.method == "InstallSnapshot"

@@ -191,7 +191,7 @@ impl RaftGroup {
             labsim::environment::get().unwrap_or(drawn);
         let settings = Settings { batch_entries };
         // Coverage is tracked by term and server number, which are relative to a group, so groups cannot share it.
-        let coverage = if name.is_none() { Arc::clone(&RunArtifacts::of(testbed).sights) } else { Arc::default() };
+        let coverage = if name.is_none() { Arc::clone(&RunArtifacts::of(testbed).coverage) } else { Arc::default() };
         let (group, shared) = testbed.add_group(name, setup.servers, true, start_delay, |layout: &GroupLayout| {
             let slack = labsim::is_simulated().then_some(start_delay);
             let watchers = Watchers::new(setup.servers, slack, settings, Arc::clone(&coverage));

@@ -17,7 +17,7 @@ use crate::watch::{Coverage, Watchers};
 #[derive(Clone, Debug, Default)]
 pub struct RunArtifacts {
     /// The situations of interest, such as a split vote, that the run has reached.
-    pub sights: Arc<Mutex<Coverage>>,
+    pub coverage: Arc<Mutex<Coverage>>,
     /// The counters of calls and bytes sent over the network.
     pub traffic: Arc<Mutex<Traffic>>,
     /// The warnings of the run, which do not fail it.
@@ -25,7 +25,7 @@ pub struct RunArtifacts {
     /// A line of description for each fault that was injected.
     pub faults: Arc<Mutex<Vec<String>>>,
     /// The run's usage of each limited resource, by the resource's name.
-    pub spent: Arc<Mutex<BTreeMap<String, ResourceUsage>>>,
+    pub usage: Arc<Mutex<BTreeMap<String, ResourceUsage>>>,
     /// The time at which the test called `kill` on all servers, if it did.
     pub killed: Arc<Mutex<Option<Duration>>>,
     /// The number of servers in the unnamed Raft group, if the run has one.
@@ -47,7 +47,7 @@ impl RunArtifacts {
         log.traffic = Arc::clone(&self.traffic);
         log.warnings = Arc::clone(&self.warnings);
         log.faults = Arc::clone(&self.faults);
-        log.spent = Arc::clone(&self.spent);
+        log.usage = Arc::clone(&self.usage);
         log.is_off_script = Arc::clone(&self.is_off_script);
         log.is_excused = Arc::clone(&self.is_excused);
         log.of_harness = Some(Arc::new(self.clone()));

@@ -193,7 +193,7 @@ impl RaftGroup {
                 events::transfers_snapshot("installed", *index, data);
                 let mut applies = self.shared.applies.lock();
                 if applies.last(me) > 0 {
-                    self.artifacts().sights.lock().see(Goal::SnapshotInstalled);
+                    self.artifacts().coverage.lock().see(Goal::SnapshotInstalled);
                 }
                 (applies.install(at, me, *index, data), ServerEvent::SnapshotTold { server })
             }

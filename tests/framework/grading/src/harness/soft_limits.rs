@@ -77,8 +77,8 @@ impl RaftGroup {
 
     /// Like [`check_soft_limit`](Self::check_soft_limit), but with advice that is specific to this run.
     fn check_soft_limit_with(&self, most: u64, usual: u64, what: &str, advice: impl FnOnce() -> Option<String>) {
-        let spent = ResourceUsage { most, allowed: usual, is_usual: true };
-        self.artifacts().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
+        let usage = ResourceUsage { most, allowed: usual, is_usual: true };
+        self.artifacts().usage.lock().entry(what.to_owned()).or_insert(usage).merge(usage);
         // The watchers have already reported an oversized batch, including its source line.
         if most > usual && what != EXCESS {
             let mut finding = Finding::new(Code::Thrift).figure(what).actual(most).expected(usual).by_omission();
@@ -94,7 +94,7 @@ impl RaftGroup {
 
     pub(super) fn record_figures(&self) {
         let goals = self.shared.coverage.lock().seen().clone();
-        goals.into_iter().for_each(|goal| self.artifacts().sights.lock().see(goal));
+        goals.into_iter().for_each(|goal| self.artifacts().coverage.lock().see(goal));
         let excess = self.shared.watchers.lock().excess_entries();
         self.check_soft_limit(excess, 0, EXCESS);
         let is_disturbed = self.is_disturbed();

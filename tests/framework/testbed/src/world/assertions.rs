@@ -89,8 +89,8 @@ impl Testbed {
     }
 
     fn limit(&self, code: Code, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
-        let spent = ResourceUsage { most, allowed, is_usual: false };
-        self.log().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
+        let usage = ResourceUsage { most, allowed, is_usual: false };
+        self.log().usage.lock().entry(what.to_owned()).or_insert(usage).merge(usage);
         if most > allowed {
             let mut finding = Finding::new(code).figure(what).actual(most).expected(allowed);
             finding.sent_since = begun;

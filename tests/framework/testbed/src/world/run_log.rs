@@ -21,7 +21,7 @@ pub struct RunLog {
     /// A line of description for each fault that was injected.
     pub faults: Arc<Mutex<Vec<String>>>,
     /// The run's usage of each limited resource, by the resource's name.
-    pub spent: Arc<Mutex<BTreeMap<String, ResourceUsage>>>,
+    pub usage: Arc<Mutex<BTreeMap<String, ResourceUsage>>>,
     /// True if shrinking has left out a fault that the test's assertions may rely on.
     pub is_off_script: Arc<AtomicBool>,
     /// True if the run's failure does not count, because the assertion may rely on a fault that shrinking omitted.

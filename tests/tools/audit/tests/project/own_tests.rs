@@ -104,7 +104,7 @@ fn a_students_manifests_list_the_allowed_crates_and_inherit_no_lints() {
 #[test]
 fn tracing_is_accepted_only_with_the_features_of_the_grader() {
     let folder = workspace(&[]);
-    let rules = Course::read(folder.path()).unwrap().hand_in;
+    let rules = Course::read(folder.path()).unwrap().submission;
     let errors = |entry: &str| {
         std::fs::write(folder.path().join("raft/Cargo.toml"), format!("dependencies.tracing = {entry}")).unwrap();
         rules.unavailable_dependencies(folder.path(), "raft")

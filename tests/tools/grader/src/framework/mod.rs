@@ -164,7 +164,7 @@ fn with_allowed_dependencies(workspace: &Workspace) -> Result<Files, String> {
         let text = files.get(&path).map(|bytes| String::from_utf8_lossy(bytes).parse::<DocumentMut>());
         let mut manifest =
             text.and_then(Result::ok).ok_or_else(|| format!("{} is missing or is not valid TOML", path.display()))?;
-        for name in &workspace.course.hand_in.dependencies {
+        for name in &workspace.course.submission.dependencies {
             if manifest.get("dependencies").is_none_or(|listed| listed.get(name).is_none()) {
                 manifest["dependencies"][name]["workspace"] = toml_edit::value(true);
             }

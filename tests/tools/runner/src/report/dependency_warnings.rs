@@ -10,6 +10,6 @@ use crate::run::{sources, submission};
 pub(crate) fn dependency_warnings() -> String {
     let Some(root) = sources::root().filter(|_| !submission::is_graded()) else { return String::new() };
     let crates = BTreeSet::from_iter(course().parts.iter().map(|part| &part.package));
-    let unavailable = crates.iter().flat_map(|folder| course().hand_in.unavailable_dependencies(&root, folder));
+    let unavailable = crates.iter().flat_map(|folder| course().submission.unavailable_dependencies(&root, folder));
     unavailable.map(|(_, message)| format!("\nwarning: {message}\n")).collect()
 }

@@ -63,11 +63,11 @@ pub struct RunSummary {
     pub hash: String,
 
     /// The coverage goals that the run has reached: situations that a test should exercise, such as an election.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty", deserialize_with = "known_goals")]
-    pub sights: BTreeSet<Goal>,
+    #[serde(rename = "sights", default, skip_serializing_if = "BTreeSet::is_empty", deserialize_with = "known_goals")]
+    pub goals: BTreeSet<Goal>,
     /// How much the run used of each resource that has a limit.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub spent: BTreeMap<String, ResourceUsage>,
+    #[serde(rename = "spent", default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub usage: BTreeMap<String, ResourceUsage>,
     /// The process died during the run, so the run's times are not known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub died: bool,
@@ -176,8 +176,8 @@ impl RunSummary {
     /// written to the results file, such as coverage goals and resource usage.
     pub fn json(&self) -> String {
         let printed = Self {
-            sights: BTreeSet::new(),
-            spent: BTreeMap::new(),
+            goals: BTreeSet::new(),
+            usage: BTreeMap::new(),
             died: false,
             stopped: false,
             swept_us: 0,
@@ -214,8 +214,8 @@ impl From<&Run> for RunSummary {
             rpcs: run.stats.rpcs,
             bytes: run.stats.bytes,
             hash: format!("{:016x}", run.stats.hash),
-            sights: run.stats.goals.clone(),
-            spent: run.stats.usage.clone(),
+            goals: run.stats.goals.clone(),
+            usage: run.stats.usage.clone(),
             died: run.process.has_died(),
             stopped: run.had_to_be_stopped(),
             swept_us: 0,
@@ -258,7 +258,8 @@ mod tests {
         run.stats.goals.insert(Goal::Election);
         run.stats.usage.insert("calls".to_owned(), ResourceUsage { most: 7, allowed: 8, is_usual: false });
         let line = RunSummary::from(&run);
-        assert!(line.sights.contains(&Goal::Election) && !line.spent.is_empty(), "{line:?}");
+        assert!(line.goals.contains(&Goal::Election) && !line.usage.is_empty(), "{line:?}");
+        assert!(line.whole().contains(r#""sights":["Election"],"spent":{"calls":"#), "stored keys keep their names");
         assert_eq!(serde_json::from_str::<RunSummary>(&line.whole()).expect("it is one"), line);
 
         // Other programs parse the output of `--json`, so it must have exactly these keys.
@@ -303,6 +304,6 @@ mod tests {
         let line = r#"{"test":"a","part":"2a","seed":"7","verdict":"pass","kind":null,"rule":null,"message":null,
             "virtual_us":1,"wall_us":2,"cpu_us":3,"steps":4,"rpcs":5,"bytes":6,"hash":"0","sights":["View","Comet"]}"#;
         let line: RunSummary = serde_json::from_str(line).expect("it is a run");
-        assert_eq!((line.seed, line.sights), (7, BTreeSet::from([Goal::View])));
+        assert_eq!((line.seed, line.goals), (7, BTreeSet::from([Goal::View])));
     }
 }

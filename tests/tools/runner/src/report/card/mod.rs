@@ -99,7 +99,7 @@ impl Row {
         self.warned_rules.extend(run.warnings.iter().filter_map(|warning| warning.rule.clone()));
         // Results from earlier releases have no efficiency warnings, only resource measurements. In a strict run,
         // wasting a resource is the failure itself.
-        if run.verdict == Verdict::Pass && run.spent.values().any(is_waste) {
+        if run.verdict == Verdict::Pass && run.usage.values().any(is_waste) {
             self.warned_rules.insert(Rule::Economy.id().to_owned());
         }
         if run.verdict == Verdict::Fail && !run.died {
@@ -132,8 +132,8 @@ impl Card {
     pub fn count(&mut self, run: &RunSummary) {
         let row = self.rows.entry(run.test.clone()).or_default();
         row.tally.add(run);
-        row.goals.extend(&run.sights);
-        for (what, usage) in &run.spent {
+        row.goals.extend(&run.goals);
+        for (what, usage) in &run.usage {
             row.usage.entry(what.clone()).or_insert(*usage).merge(*usage);
         }
         row.note_findings(run);
@@ -163,8 +163,8 @@ impl Card {
     /// already reached and the resource measurements that do not set a new maximum.
     pub fn strip(&self, run: &mut RunSummary) {
         let Some(row) = self.rows.get(&run.test) else { return };
-        run.sights.retain(|goal| !row.goals.contains(goal));
-        run.spent.retain(|what, usage| row.usage.get(what).is_none_or(|known| known.most < usage.most));
+        run.goals.retain(|goal| !row.goals.contains(goal));
+        run.usage.retain(|what, usage| row.usage.get(what).is_none_or(|known| known.most < usage.most));
     }
 
     /// Returns the sums over all runs.

@@ -11,10 +11,10 @@ fn a_card_of_stripped_lines_is_the_same_card() {
     for (name, seed) in [("rpc_bytes_2b", 0), ("rpc_bytes_2b", 1), ("backup_2b", 0), ("backup_2b", 1)] {
         let mut run = run(name, ((name, seed) == ("backup_2b", 1)).then_some(Code::NoProgress), &[]);
         run.seed = seed;
-        run.spent.insert("bytes".to_owned(), ResourceUsage { most: 7 - seed, allowed: 9, is_usual: false });
+        run.usage.insert("bytes".to_owned(), ResourceUsage { most: 7 - seed, allowed: 9, is_usual: false });
         whole.count(&run);
         stored.strip(&mut run);
-        assert_eq!((run.sights.is_empty(), run.spent.is_empty()), (seed == 1, seed == 1), "{run:?}");
+        assert_eq!((run.goals.is_empty(), run.usage.is_empty()), (seed == 1, seed == 1), "{run:?}");
         stored.count(&serde_json::from_str(&run.whole()).expect("it is a line"));
     }
     let [card, expected] = [&stored, &whole].map(|card| card.long(&Registry::labs(), Duration::ZERO));
@@ -144,7 +144,7 @@ fn waste_counts_as_one_warning_that_names_each_test() {
     let (registry, mut card) = (Registry::labs(), Card::default());
     for (test, most) in [("count_2b", 8), ("backup_2b", 9), ("basic_agree_2b", 7)] {
         let mut run = run(test, None, &[]);
-        run.spent.insert("leaders".to_owned(), ResourceUsage { most, allowed: 7, is_usual: true });
+        run.usage.insert("leaders".to_owned(), ResourceUsage { most, allowed: 7, is_usual: true });
         card.count(&run);
     }
     let points = |name| u64::from(registry.find(name).expect("it is there").points);
