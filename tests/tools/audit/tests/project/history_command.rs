@@ -4,8 +4,9 @@ use std::io::Write;
 use std::process::Stdio;
 
 use course::cli_testing::{Cli, Finished};
+use grading::events;
 use serde_json::json;
-use story::events::{self, Header, write_ndjson};
+use story::events::{Header, write_ndjson};
 use tests::suites::{LabTest, PART_3A, Setup};
 
 use super::lab_command::solution;

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use grading::events::short_digest;
 use grading::model::Log;
+use grading::raft_interface::{self as known, EntryId, PeerProgress};
 use labsim::disk::{self, Change};
 use labsim::{Config, record, simulate, watch};
 use parking_lot::Mutex;
-use raft::{ServerId, Shown, View};
+use raft::{RoleName, ServerId, Shown, View};
 use serde_json::Value;
 use story::events::{ClusterState, ServerState, node_of};
 use tests::harness::{Lab, RunArtifacts};
@@ -80,34 +81,45 @@ fn events_add_up_to_the_state_of_each_server() {
         for Observation { event, view, log, is_synced } in observations {
             while let Some(next) = events.next_if(|next| next.number <= event) {
                 if next.kind == "append" {
-                    let incarnation = node_of(next).and_then(|node| cluster.server(ServerId(node.try_into().ok()?)));
+                    let incarnation =
+                        node_of(next).and_then(|node| cluster.server(known::ServerId(node.try_into().ok()?)));
                     let end = incarnation.map(|incarnation| incarnation.log.last().index + 1);
                     assert_eq!(next.number_of("from"), end, "{name}, event {}: what is new is at the end", next.number);
                 }
                 cluster.replay(next);
             }
-            let incarnation = cluster.server(view.server).expect("it has shown itself");
-            let on_disk = (view.last.index, Some((view.term, view.voted_for)));
+            let incarnation = cluster.server(id(view.server)).expect("it has shown itself");
+            let on_disk = (view.last.index, Some((view.term, view.voted_for.map(id))));
             let saved = if is_synced { on_disk } else { (incarnation.saved, incarnation.disk) };
             assert_eq!(*incarnation, expected(&view, &log, saved), "{name}, {} at event {event}", view.server);
         }
     }
 }
 
+fn id(server: ServerId) -> known::ServerId {
+    known::ServerId(server.0)
+}
+
 /// Converts a server's published `view` and its `log` into the state that the test expects to rebuild from the recorded
 /// events. `saved` is the last log index on disk, and `disk` is the term and vote on disk.
-fn expected(view: &View, log: &[Shown], (saved, disk): (u64, Option<(u64, Option<ServerId>)>)) -> ServerState {
+fn expected(view: &View, log: &[Shown], (saved, disk): (u64, Option<(u64, Option<known::ServerId>)>)) -> ServerState {
     let entries = log.iter().map(|entry| (entry.term, short_digest(entry.digest))).collect();
+    let progress =
+        |peer: &raft::PeerProgress| PeerProgress { server: id(peer.server), next: peer.next, matched: peer.matched };
     ServerState {
         term: view.term,
-        role: view.role,
-        vote: view.voted_for,
-        log: Log { base: view.base, entries },
+        role: match view.role {
+            RoleName::Follower => known::RoleName::Follower,
+            RoleName::Candidate => known::RoleName::Candidate,
+            RoleName::Leader => known::RoleName::Leader,
+        },
+        vote: view.voted_for.map(id),
+        log: Log { base: EntryId { index: view.base.index, term: view.base.term }, entries },
         commit: view.commit_index,
         applied: view.last_applied,
         saved,
         disk,
-        progress: view.progress.clone(),
+        progress: view.progress.iter().map(progress).collect(),
     }
 }
 

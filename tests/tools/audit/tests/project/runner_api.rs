@@ -80,7 +80,7 @@ fn results_come_in_the_order_of_the_jobs_whichever_run_is_quicker() {
     let ranges = tests.iter().map(|test| (TestCase::whole(test), SeedRange { first: 5, end: 10 }));
     let jobs = Jobs::new(ranges, Strictness::Lenient);
     let mut results = Vec::new();
-    let each = |Report { run, .. }| {
+    let each = |Report { run, .. }: Report| {
         results.push((run.job.case.test.name, run.job.seed));
         ControlFlow::Continue(())
     };

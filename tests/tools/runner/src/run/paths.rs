@@ -23,7 +23,7 @@ pub(crate) fn lab_folder() -> PathBuf {
 }
 
 /// Returns the path of the HTML page that shows a test's failed run, relative to the workspace root.
-pub fn page_of(test: &str) -> String {
+pub(crate) fn page_of(test: &str) -> String {
     format!("{}.html", stem(test))
 }
 
