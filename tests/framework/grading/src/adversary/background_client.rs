@@ -3,7 +3,7 @@
 /// The settings of an episode's background client, which periodically submits an extra command to every server. Only
 /// servers that claim to lead accept it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Client {
+pub(crate) struct Client {
     /// The shortest and the longest pause between two commands of the background client, in milliseconds.
     pub every_ms: (u64, u64),
     /// How long the background client offers commands before the scenario's faults begin, in milliseconds.

@@ -73,7 +73,7 @@ impl FaultProfile {
     }
 
     /// Returns whether this profile has any fault beyond ordinary delays of messages and thread starts.
-    pub fn is_rough(&self) -> bool {
+    pub(crate) fn is_rough(&self) -> bool {
         let Self { loss, duplicate, tail, long_reordering, disk_ms_max, slow, .. } = self;
         let sum = loss + duplicate + tail.0;
         sum > 0.0 || *long_reordering || *disk_ms_max > 0 || !slow.is_empty()

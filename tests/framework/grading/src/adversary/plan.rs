@@ -21,7 +21,7 @@ use super::triggers::Trigger;
 /// One stage of an adversary run: a script of faults, plus its network conditions, event-driven faults and background
 /// client.
 #[derive(Clone, Debug)]
-pub struct Episode {
+pub(crate) struct Episode {
     /// The number that identifies this episode's scenario: its position in the lab part's list of scenarios, before
     /// they are shuffled. It also seeds the episode's random choices.
     pub number: u64,
@@ -41,7 +41,7 @@ pub struct Episode {
 
 /// Everything that the adversary does in one run.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub(crate) struct Plan {
     /// The number of servers.
     pub servers: usize,
     /// The maximum number of entries in one AppendEntries.
@@ -56,7 +56,7 @@ pub struct Plan {
 impl Plan {
     /// Generates a random plan of faults for the adversary configuration `recipe`. The same `seed` always gives the
     /// same plan.
-    pub fn draw(recipe: &Recipe, seed: u64) -> Self {
+    pub(crate) fn draw(recipe: &Recipe, seed: u64) -> Self {
         Self::draw_for(recipe, seed, usize::MAX)
     }
 
@@ -77,7 +77,7 @@ impl Plan {
     }
 
     /// Returns the longest delay that this plan's late thread starts and slow disks can cause together.
-    pub fn slack(&self) -> Duration {
+    pub(crate) fn slack(&self) -> Duration {
         self.episodes.iter().map(|episode| episode.network.slack()).max().unwrap_or_default()
     }
 }

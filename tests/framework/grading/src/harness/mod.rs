@@ -154,7 +154,7 @@ impl RaftGroup {
 
     /// Starts the servers of `setup` as [`new`](Self::new) does, but makes only the first `first_members` of them
     /// cluster members (§6). The others wait until they are added.
-    pub fn with_first_members(first_members: usize, setup: &Setup, artifacts: RunArtifacts) -> Self {
+    pub(crate) fn with_first_members(first_members: usize, setup: &Setup, artifacts: RunArtifacts) -> Self {
         Self::unstarted(first_members, setup, artifacts).started()
     }
 
@@ -259,7 +259,7 @@ impl RaftGroup {
 
     /// Makes the watchers' timing checks, such as those of heartbeats and elections, allow `slack` extra time for slow
     /// threads and disks.
-    pub fn allow_slack(&self, slack: Duration) {
+    pub(crate) fn allow_slack(&self, slack: Duration) {
         self.shared.watchers.lock().allow(slack);
     }
 

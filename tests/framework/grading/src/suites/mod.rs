@@ -120,13 +120,7 @@ impl LabTest {
     /// Returns whether the test runs by default. It must be requested by name if it belongs to an unstarted bonus part
     /// or an unimplemented optional part, or if it depends on another part that is not implemented.
     pub fn is_expected(&self) -> bool {
-        self.why_only_named().is_none() && self.unbegun_other_part().is_none()
-    }
-
-    /// If this test's part is skipped by default, returns the reason as a clause for use in a message.
-    #[doc(hidden)]
-    pub fn why_only_named(&self) -> Option<&'static str> {
-        parts_and_points::why_only_named(self.part)
+        !parts_and_points::is_only_named(self.part) && self.unbegun_other_part().is_none()
     }
 
     /// If this test depends on another lab part that the student has not implemented, returns that part's name. The

@@ -93,27 +93,25 @@ fn weights_text(weights: Weights) -> String {
     text
 }
 
-/// If the tests of `part` are skipped by default, returns the reason.
-pub(super) fn why_only_named(part: Part) -> Option<&'static str> {
-    static REASONS: LazyLock<Vec<(&course_config::Part, String)>> = LazyLock::new(|| {
+/// Returns true if the tests of `part` run only when they are requested by name.
+pub(super) fn is_only_named(part: Part) -> bool {
+    static LEFT_OUT: LazyLock<Vec<&course_config::Part>> = LazyLock::new(|| {
         let Workspace { course, root, .. } = workspace();
-        course.parts.iter().filter_map(|part| Some((part, why_left_out(course, root, part)?))).collect()
+        course.parts.iter().filter(|part| is_left_out(course, root, part)).collect()
     });
-    let (listed, reason) = REASONS.iter().find(|(listed, _)| listed.name == part.name)?;
-    (listed.bonus || part.is_optional()).then_some(reason)
+    LEFT_OUT.iter().any(|listed| listed.name == part.name && (listed.bonus || part.is_optional()))
 }
 
-/// Returns why `part` is skipped by default, if it is. A bonus part is skipped until the student starts it. An optional
-/// part is skipped while any of its skeleton stubs remain, since the student may abandon it at any time.
-fn why_left_out(course: &Course, root: &Path, part: &course_config::Part) -> Option<String> {
+/// Returns true if `part` is skipped by default. A bonus part is skipped until the student starts it. An optional part
+/// is skipped while any of its skeleton stubs remain, since the student may abandon it at any time.
+fn is_left_out(course: &Course, root: &Path, part: &course_config::Part) -> bool {
     let sources = |part: &course_config::Part| root.join(&part.package).join("src");
     if part.bonus && !progress::uses(&sources(part), &part.begun_with) {
-        return Some(format!("it is a bonus part that you have not started ({})", part.page));
+        return true;
     }
     let mut needed = part.needs.iter().filter_map(|name| course.part(name)).chain([part]);
     let has_stub = |part: &course_config::Part| progress::has_stub(&sources(part), &part.name.to_uppercase());
-    (part.optional && needed.any(has_stub))
-        .then(|| format!("it is optional, and you have not implemented it ({})", part.page))
+    part.optional && needed.any(has_stub)
 }
 
 /// Returns true if the part called `name` is selected, is needed by some test, and has no skeleton stubs left.

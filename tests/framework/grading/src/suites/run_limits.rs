@@ -28,11 +28,6 @@ impl RunLimits {
     /// that rewrites its whole log on every save, and for the long busy period after all servers restart.
     pub const SERVICE: Self = Self { cpu: Duration::from_secs(40), busy_steps: None, ..Self::USUAL };
 
-    /// Returns these limits with a different CPU time limit.
-    pub const fn with_cpu(self, cpu: Duration) -> Self {
-        Self { cpu, ..self }
-    }
-
     /// Returns these limits with a different maximum run duration.
     pub const fn with_time(self, time: Duration) -> Self {
         Self { time, ..self }

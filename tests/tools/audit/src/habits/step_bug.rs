@@ -65,7 +65,7 @@ impl StepBug {
     /// # Errors
     ///
     /// If an entry is malformed. The error names the line on which the entry starts.
-    pub fn parse_all(text: &str) -> Result<Vec<Self>, String> {
+    pub(crate) fn parse_all(text: &str) -> Result<Vec<Self>, String> {
         let mut line = 1;
         let mut bugs = Vec::new();
         for entry in text.split("\n\n") {

@@ -19,7 +19,7 @@ fn remark_line(run: &Run, remark: &str) -> String {
 
 /// Remembers which bugs and notes a `lab run` has already printed.
 #[derive(Debug, Default)]
-pub struct ReportDeduplicator {
+pub(crate) struct ReportDeduplicator {
     /// For each bug that was reported in full, the first test that found it. Later reports refer to that test.
     by_bug: BTreeMap<BugKey, String>,
     /// For each test and note text, how many runs had that note, so that it is printed only once. Digits are removed

@@ -17,7 +17,7 @@ const CALLS_MAX: usize = 5_000;
 /// # Errors
 ///
 /// Returns any error from writing to `to`.
-pub fn write_history(name: &str, history: &History, verdict: &Verdict, to: &mut dyn Write) -> io::Result<()> {
+pub(crate) fn write_history(name: &str, history: &History, verdict: &Verdict, to: &mut dyn Write) -> io::Result<()> {
     let breach = if let Verdict::Broken(breach) = verdict { Some(breach) } else { None };
     let operations = &history.operations;
     let end = breach.map_or(operations.len(), |breach| breach.first_bad + 1);

@@ -158,7 +158,7 @@ struct TestLine<'a> {
 }
 
 /// Formats a test for `cargo lab list --json`.
-pub fn test_line(test: &LabTest) -> String {
+pub(crate) fn test_line(test: &LabTest) -> String {
     line(&TestLine { part: test.part.name, test: test.name, title: test.title, points: test.points })
 }
 

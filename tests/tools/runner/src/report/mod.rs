@@ -54,24 +54,21 @@ mod test_source;
 
 use std::io::Write;
 
-pub(crate) use self::card::NO_VIEWS;
-pub use self::card::{Card, Tally};
+pub(crate) use self::card::{Card, NO_VIEWS};
 pub(crate) use self::dependency_warnings::dependency_warnings;
 pub(crate) use self::diagnostic::Style;
-pub use self::duplicate_reports::ReportDeduplicator;
-pub(crate) use self::duplicate_reports::remarks;
+pub(crate) use self::duplicate_reports::{ReportDeduplicator, remarks};
 pub(crate) use self::grouped_findings::{Bugs, warnings};
 pub(crate) use self::harm::{harm_line, harm_report};
-pub use self::history_page::write_history;
-pub use self::json::test_line;
-pub(crate) use self::json::{ShardLabel, sweep_summary};
+pub(crate) use self::history_page::write_history;
+pub(crate) use self::json::{ShardLabel, sweep_summary, test_line};
 pub(crate) use self::own_output::transcript;
-pub use self::points::PartPoints;
+pub(crate) use self::points::PartPoints;
 pub(crate) use self::possible_causes::explanation;
 pub(crate) use self::run_facts::runs_of;
-pub use self::run_json::{RunSummary, Verdict};
-pub(crate) use self::run_page::{store_page, write_page_of_error, write_run_record};
-pub use self::run_page::{write_page_of, write_run_page};
+pub(crate) use self::run_json::{RunSummary, Verdict};
+pub use self::run_page::write_run_page;
+pub(crate) use self::run_page::{store_page, write_page_of, write_page_of_error, write_run_record};
 pub(crate) use self::run_report::{full_report, guided_report, warning_report};
 pub(crate) use self::saved_run::{file_verdict, file_verdict_in, recurrence};
 pub(crate) use self::scenario::command as scenario_command;
@@ -81,7 +78,7 @@ pub(crate) use self::test_description::test_description;
 use crate::run::Run;
 
 /// Prints the test and seed to standard error before a run, so that they are known even if the process is killed.
-pub fn announce(test: &str, seed: u64) {
+pub(crate) fn announce(test: &str, seed: u64) {
     to_stderr(&format!("run {test} --seed {seed}\n"));
 }
 
@@ -97,7 +94,7 @@ pub(crate) fn preparation_notice(run: &Run, name: &str) -> String {
 
 /// Prints to standard error in a single write. On Unix, this bypasses the test harness's output capture and std's
 /// stderr lock, which a dead thread of a run may still hold.
-pub fn to_stderr(text: &str) {
+pub(crate) fn to_stderr(text: &str) {
     #[cfg(unix)]
     let stderr = std::os::fd::AsFd::as_fd(&std::io::stderr()).try_clone_to_owned().map(std::fs::File::from);
     #[cfg(not(unix))]

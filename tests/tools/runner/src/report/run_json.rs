@@ -20,7 +20,7 @@ use grading::watch::Goal;
 /// How a run ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Verdict {
+pub(crate) enum Verdict {
     /// No check failed.
     Pass,
     /// A check failed, or the program panicked, hung or died.
@@ -31,7 +31,7 @@ pub enum Verdict {
 
 /// The verdict, statistics and findings of one run, as stored in JSON. Lines of earlier releases have no findings.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct RunSummary {
+pub(crate) struct RunSummary {
     /// The name of the test.
     pub test: String,
     /// The part of a lab that the test belongs to, such as `2b`.
@@ -174,7 +174,7 @@ impl RunSummary {
 
     /// Formats the run and its findings as the JSON line that `--json` prints. It omits the fields that are only
     /// written to the results file, such as coverage goals and resource usage.
-    pub fn json(&self) -> String {
+    pub(crate) fn json(&self) -> String {
         let printed = Self {
             goals: BTreeSet::new(),
             usage: BTreeMap::new(),
@@ -187,7 +187,7 @@ impl RunSummary {
     }
 
     /// Formats the run as JSON with all fields, for the file that stores the results of many seeds.
-    pub fn whole(&self) -> String {
+    pub(crate) fn whole(&self) -> String {
         serde_json::to_string(self).expect("strings and numbers are valid JSON")
     }
 }

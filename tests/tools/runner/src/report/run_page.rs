@@ -106,7 +106,7 @@ pub(crate) fn store_page(name: &str, report: &Report, record: &Record) -> Option
 /// # Errors
 ///
 /// Returns any error from writing to `to`.
-pub fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Result<()> {
+pub(crate) fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Result<()> {
     let mut header = recorded.header.clone();
     // Rebuild the story if it is damaged or missing, as it is in version 1 of the format.
     if header.get("story").is_none_or(|story| serde_json::from_value::<Story>(story.clone()).is_err()) {

@@ -12,7 +12,7 @@ const LINE_CHARS_MAX: usize = 160;
 
 /// The printed lines of one run, standard output and standard error together.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Output {
+pub(crate) struct Output {
     /// The first lines that the run printed.
     pub first: Vec<String>,
     /// The last lines that the run printed. In a short output, lines that are already in `first` are not repeated here.
@@ -25,7 +25,7 @@ pub struct Output {
 
 impl Output {
     /// Adds a line, given without its line ending.
-    pub fn add(&mut self, line: &[u8]) {
+    pub(crate) fn add(&mut self, line: &[u8]) {
         self.bytes += line.len() as u64 + 1;
         if self.first.len() < FIRST_LINES {
             self.first.push(printable(line, LINE_CHARS_MAX));
@@ -39,17 +39,17 @@ impl Output {
     }
 
     /// True if nothing was printed.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.bytes == 0
     }
 
     /// The number of lines.
-    pub fn lines(&self) -> u64 {
+    pub(crate) fn lines(&self) -> u64 {
         self.first.len() as u64 + self.left_out + self.last.len() as u64
     }
 
     /// True if a line that was kept contains this text.
-    pub fn contains(&self, text: &str) -> bool {
+    pub(crate) fn contains(&self, text: &str) -> bool {
         self.first.iter().chain(&self.last).any(|line| line.contains(text))
     }
 }

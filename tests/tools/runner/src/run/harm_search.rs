@@ -209,7 +209,7 @@ impl<'a> HarmSearcher<'a> {
     /// # Errors
     ///
     /// If no worker process starts.
-    pub fn search_part(mut self, first: Job, deadline: Option<Instant>) -> Result<PartSearch, String> {
+    pub(crate) fn search_part(mut self, first: Job, deadline: Option<Instant>) -> Result<PartSearch, String> {
         self.deadline = deadline;
         let test = first.case.test;
         self.find_violation(&[first.case], Some(SeedRange::only(first.seed)))?;

@@ -9,7 +9,7 @@ use plumbing::signals::{STOP, Signals, exit_code_of};
 static SIGNALS: LazyLock<Signals> = LazyLock::new(Signals::default);
 
 /// Installs the signal handlers: the first SIGINT or SIGTERM is only recorded, and the second ends the process.
-pub fn note_signals() -> std::io::Result<()> {
+pub(crate) fn note_signals() -> std::io::Result<()> {
     let is_second = Arc::new(AtomicBool::new(false));
     for &signal in STOP {
         // The order matters: the first signal must check `is_second` before the next handler sets it.
@@ -20,7 +20,7 @@ pub fn note_signals() -> std::io::Result<()> {
 }
 
 /// Returns the code with which to exit if SIGINT (Ctrl-C) or SIGTERM has arrived, or `None` if neither has.
-pub fn interrupted() -> Option<u8> {
+pub(crate) fn interrupted() -> Option<u8> {
     SIGNALS.exit_code()
 }
 

@@ -51,7 +51,7 @@ impl TestCase {
     }
 
     /// Selects the test that plays a scenario file.
-    pub fn of_file(file: &'static ScenarioFile) -> Self {
+    pub(crate) fn of_file(file: &'static ScenarioFile) -> Self {
         Self { test: file.test, scenario: None, file: Some(file) }
     }
 

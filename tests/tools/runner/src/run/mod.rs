@@ -42,24 +42,25 @@ pub(crate) mod trace_diff;
 mod transcript;
 mod variations;
 
-pub use self::captured_output::Output;
-pub(crate) use self::captured_output::without_controls;
-pub use self::continuation::Continuation;
+pub(crate) use self::captured_output::{Output, without_controls};
+pub(crate) use self::continuation::Continuation;
 pub(crate) use self::harm_search::first_violation;
 pub use self::harm_search::{HarmSearch, HarmSearcher};
-pub use self::interrupt::{interrupted, note_signals};
+pub(crate) use self::interrupt::{interrupted, note_signals};
 pub use self::job::{Job, Jobs, Mode, TestCase};
 pub use self::once::record;
 pub use self::part_search::PartSearch;
 pub use self::pool::{FailFast, Limits, Pool, Setting, VERB};
-pub(crate) use self::result::FailureSignature;
-pub use self::result::{CausedBy, Failure, Original, Outcome, ProcessState, Report, Run, Stats};
+#[cfg(test)]
+pub(crate) use self::result::CausedBy;
+pub use self::result::{Failure, Original, Outcome, Report, Run, Stats};
+pub(crate) use self::result::{FailureSignature, ProcessState};
 pub use self::saved::Saved;
 pub use self::scenario::ScenarioFile;
 pub(crate) use self::scenario::path_in;
 pub use self::seeds::{SeedRange, parse_seed};
 pub use self::shrink::{Search, ShrinkBudget, ShrinkResult};
-pub use self::swarm_scenario::SwarmScenario;
+pub(crate) use self::swarm_scenario::SwarmScenario;
 pub(crate) use self::variations::{VariationBudget, Variations};
 
 /// Returns the value of an environment variable, unless it is unset or empty.

@@ -34,7 +34,7 @@ pub struct Run<J = Job> {
     /// The measurements of the run, such as times, operations and RPCs.
     pub stats: Stats,
     /// The state in which the run left its process: intact, damaged or dead.
-    pub process: ProcessState,
+    pub(crate) process: ProcessState,
     /// The run's warnings that were not fatal, without repeats, in the order in which they were found.
     pub warnings: Vec<Finding>,
     /// Remarks for the reader that do not affect the score.
@@ -47,10 +47,10 @@ pub struct Run<J = Job> {
     /// How the run ends if it continues after its violation. Only a graded run that breaks a safety rule of Raft has
     /// this.
     #[serde(skip)]
-    pub continuation: Option<Continuation>,
+    pub(crate) continuation: Option<Continuation>,
     /// What the run printed in a worker process, unless the output was shown live.
     #[serde(skip)]
-    pub output: Output,
+    pub(crate) output: Output,
 }
 
 /// The verdict on a run.
@@ -75,13 +75,13 @@ pub struct Failure {
     /// The finding that failed the run: which check failed, and on what data.
     pub finding: Finding,
     /// Which thread was running when the failure was found, with the time and its source line.
-    pub caused_by: Option<CausedBy>,
+    pub(crate) caused_by: Option<CausedBy>,
     /// True if the run hit a limit that depends on the host machine, so that a rerun may end differently.
-    pub depends_on_machine: bool,
+    pub(crate) depends_on_machine: bool,
     /// The last notes that the program has left with `labsim::note!`.
-    pub notes: Vec<Note>,
+    pub(crate) notes: Vec<Note>,
     /// The stack of every thread that was alive, if `LAB_STACKS` asked for them.
-    pub stacks: Vec<ThreadStack>,
+    pub(crate) stacks: Vec<ThreadStack>,
 }
 
 impl From<Finding> for Failure {
@@ -98,7 +98,7 @@ impl From<Finding> for Outcome {
 
 /// Where a run failed: the thread that was running, the time, and the source line.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct CausedBy {
+pub(crate) struct CausedBy {
     /// The name of the thread's node, if it belongs to a node.
     pub node: Option<String>,
     /// The name of the thread.
@@ -113,7 +113,7 @@ pub struct CausedBy {
 
 /// The state in which a run has left its process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub enum ProcessState {
+pub(crate) enum ProcessState {
     /// The process is undamaged, and can run further jobs.
     #[default]
     Intact,
@@ -329,21 +329,21 @@ pub struct Report<J = Job> {
     #[serde(default)]
     pub(crate) transcript: Option<Transcript>,
     /// The path of the run's HTML page, relative to the root of the workspace.
-    pub page: Option<String>,
+    pub(crate) page: Option<String>,
     /// The time and the description of each event that ends a fault, such as a restart or a healed link. It is filled
     /// in only if the run was replayed from a `.run` file.
-    pub repairs: Vec<(Duration, String)>,
+    pub(crate) repairs: Vec<(Duration, String)>,
     /// If a check of the disk found unsaved state and ended the run early: the rule that the run breaks later without
     /// that check, and when.
-    pub symptom: Option<(RuleId, Duration)>,
+    pub(crate) symptom: Option<(RuleId, Duration)>,
     /// How the run ended when it was repeated in a fresh process, if that differs from the first result.
-    pub isolated_ending: Option<String>,
+    pub(crate) isolated_ending: Option<String>,
     /// True if recording the run would exceed the budget of a report.
     #[serde(default)]
     pub(crate) is_too_long: bool,
     /// For a swarm test, a scenario file that fails in the same way.
     #[serde(skip)]
-    pub scenario: Option<SwarmScenario>,
+    pub(crate) scenario: Option<SwarmScenario>,
     /// The variations that were tried because a saved run passed. If `run` failed, it is one of those variations.
     #[serde(skip)]
     pub(crate) variations: Option<Variations>,
@@ -449,7 +449,7 @@ impl Report {
     }
 
     /// Returns the command-line arguments that select the run, plus the `--strict` flag if warnings fail it.
-    pub fn command_arguments(&self) -> String {
+    pub(crate) fn command_arguments(&self) -> String {
         self.arguments() + &strictness::flag(self.run.job.strictness)
     }
 }

@@ -73,7 +73,7 @@ impl Saved {
     }
 
     /// True if this saved run comes from `test`, or from one of its fault scenarios.
-    pub fn is_of(&self, test: &LabTest) -> bool {
+    pub(crate) fn is_of(&self, test: &LabTest) -> bool {
         self.file.test == test.name || self.file.test.split(' ').next() == Some(test.name)
     }
 

@@ -69,7 +69,7 @@ pub struct Difference {
 impl Difference {
     /// True if the sources differ only because the user saved them while cargo was building. That is so if cargo has
     /// started this program, and every differing file was saved during its build.
-    pub fn is_of_late(&self) -> bool {
+    pub(crate) fn is_of_late(&self) -> bool {
         // On Windows only a canonical path is a prefix of another.
         let root = fs::canonicalize(&self.root).unwrap_or_else(|_| self.root.clone());
         let is_run_by_cargo = cargo_package().is_some_and(|package| package.starts_with(root));
@@ -80,7 +80,7 @@ impl Difference {
     }
 
     /// True if cargo would not rebuild some changed crate, because its files are older than the last build.
-    pub fn is_missed_by_cargo(&self) -> bool {
+    pub(crate) fn is_missed_by_cargo(&self) -> bool {
         !self.missed_crates.is_empty()
     }
 
@@ -130,7 +130,7 @@ impl Difference {
     }
 
     /// Returns the error for a `cargo test` binary that was built from other sources, with the command that fixes it.
-    pub fn refusal_of_tests(&self) -> String {
+    pub(crate) fn refusal_of_tests(&self) -> String {
         let here = std::env::current_dir().unwrap_or_default();
         format!(
             "{}\ncargo does not rebuild files that are older than its last build; run this command, then test \
@@ -276,7 +276,7 @@ fn digest_of_files(mut files: Vec<&(u64, &str)>) -> u64 {
 }
 
 /// Returns a checksum of this program's executable, which changes whenever the build differs in any way.
-pub fn digest_of_program() -> String {
+pub(crate) fn digest_of_program() -> String {
     let program = std::env::current_exe().unwrap_or_default();
     let checksum = || checksum_of(&program).unwrap_or_default();
     // With debug information the executable exceeds 100 MB, so cache its checksum for each build.
@@ -312,7 +312,7 @@ pub fn difference() -> Option<Difference> {
 }
 
 /// True if the working folder, or the package that cargo runs, is in a folder that has `raft/src/lib.rs`.
-pub fn has_raft() -> bool {
+pub(crate) fn has_raft() -> bool {
     root().is_some()
 }
 

@@ -79,7 +79,7 @@ impl ScenarioKind {
 
     /// Returns true if the scenario depends on a precise order of messages. Such a scenario is mostly played on a
     /// reliable network, since lost or reordered messages would spoil that order.
-    pub fn is_delicate(self) -> bool {
+    pub(crate) fn is_delicate(self) -> bool {
         use ScenarioKind::*;
         matches!(
             self,

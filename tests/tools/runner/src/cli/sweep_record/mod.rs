@@ -330,7 +330,7 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
     }
     file.is_converted = position != source.metadata().map_err(failed)?.len();
     if file.plan.as_ref().is_none_or(|plan| plan.version < VERSION_WITH_GOALS) {
-        results.card.lacks_sights();
+        results.card.ignore_goals();
     }
     // If the file does not record the sweep's duration, use the sum of its runs' durations.
     let runs = results.card.total().wall - wall_before;

@@ -22,7 +22,7 @@ use grading::watch::Goal;
 
 /// The totals of a set of runs: their verdicts, times and network traffic.
 #[derive(Clone, Debug, Default)]
-pub struct Tally {
+pub(crate) struct Tally {
     /// The number of runs.
     pub runs: u64,
     /// The number of failed runs.
@@ -65,7 +65,7 @@ impl Tally {
     }
 
     /// How many runs passed.
-    pub fn passed(&self) -> u64 {
+    pub(crate) fn passed(&self) -> u64 {
         self.runs - self.failed - self.unknown
     }
 }
@@ -115,7 +115,7 @@ fn is_waste(usage: &ResourceUsage) -> bool {
 
 /// A report card, to which runs are added one by one.
 #[derive(Debug, Default)]
-pub struct Card {
+pub(crate) struct Card {
     rows: BTreeMap<String, Row>,
     total: Tally,
     worst: Option<Kind>,
@@ -129,7 +129,7 @@ pub struct Card {
 
 impl Card {
     /// Adds the result of a run to the report card.
-    pub fn count(&mut self, run: &RunSummary) {
+    pub(crate) fn count(&mut self, run: &RunSummary) {
         let row = self.rows.entry(run.test.clone()).or_default();
         row.tally.add(run);
         row.goals.extend(&run.goals);
@@ -155,26 +155,26 @@ impl Card {
 
     /// Tells the card that some runs were read from a results file that does not record coverage goals, the situations
     /// that a test should reach. The card then reports no goal as missed.
-    pub fn lacks_sights(&mut self) {
+    pub(crate) fn ignore_goals(&mut self) {
         self.lacks_goals = true;
     }
 
     /// Shortens a run's line for the results file, by removing the coverage goals that earlier runs of the test have
     /// already reached and the resource measurements that do not set a new maximum.
-    pub fn strip(&self, run: &mut RunSummary) {
+    pub(crate) fn strip(&self, run: &mut RunSummary) {
         let Some(row) = self.rows.get(&run.test) else { return };
         run.goals.retain(|goal| !row.goals.contains(goal));
         run.usage.retain(|what, usage| row.usage.get(what).is_none_or(|known| known.most < usage.most));
     }
 
     /// Returns the sums over all runs.
-    pub fn total(&self) -> &Tally {
+    pub(crate) fn total(&self) -> &Tally {
         &self.total
     }
 
     /// Returns the most severe kind of failure among the runs, which is the one with the lowest exit code. If no run
     /// failed but a test has only unknown results, it returns `Kind::Harness`, a fault of the tests or the machine.
-    pub fn worst(&self) -> Option<Kind> {
+    pub(crate) fn worst(&self) -> Option<Kind> {
         let is_unknown = |row: &Row| row.tally.unknown == row.tally.runs;
         self.worst.or_else(|| self.rows.values().any(is_unknown).then_some(Kind::Harness))
     }
@@ -190,7 +190,7 @@ impl Card {
     }
 
     /// Returns the points earned in each lab part, for the parts in which at least one test was run.
-    pub fn points(&self, registry: &Registry) -> Vec<PartPoints> {
+    pub(crate) fn points(&self, registry: &Registry) -> Vec<PartPoints> {
         let rows = self.rows(registry);
         let of_part = |part: Part| {
             let rows = Vec::from_iter(rows.iter().filter(|(case, _)| case.test.part.name == part.name));

@@ -46,7 +46,7 @@ impl FailFast {
 
     /// Updates the count of consecutive hangs for `test`. `stopped` is the kind of failure if the run hung. Otherwise
     /// it is `None`, which resets the count.
-    pub fn learn_of(&mut self, test: &str, stopped: Option<Kind>) {
+    pub(crate) fn learn_of(&mut self, test: &str, stopped: Option<Kind>) {
         let before = self.streaks.remove(test).unwrap_or(0);
         match stopped {
             Some(kind) if before + 1 == STOPPED_MAX => _ = self.given_up.insert(test.to_owned(), (kind, false)),

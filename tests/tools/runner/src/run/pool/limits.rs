@@ -28,7 +28,7 @@ impl Default for Limits {
 
 impl Limits {
     /// Returns the wall-clock limit for one run in `mode`.
-    pub fn wall_of(&self, mode: Mode) -> Duration {
+    pub(crate) fn wall_of(&self, mode: Mode) -> Duration {
         match mode {
             // In `Mode::Twice`, each of the two runs has this time.
             Mode::Simulated | Mode::Recorded | Mode::Twice => self.wall,
