@@ -2,9 +2,9 @@
 //!
 //! `tests/framework/grading/src/suites/parts_and_points.rs` makes the same decision for `cargo lab run`.
 //!
-//! The build script of the `labs` package also includes this file. Cargo would compile any dependency of that script a
-//! second time, so this file uses only std and extracts the few TOML keys that it needs by hand. Errors in the TOML
-//! files are reported later, when the tests run.
+//! The build script of the `lab-tests` package also includes this file. Cargo would compile any dependency of that
+//! script a second time, so this file uses only std and extracts the few TOML keys that it needs by hand. Errors in the
+//! TOML files are reported later, when the tests run.
 
 #[path = "../../../tools/course-config/src/progress.rs"]
 #[allow(unreachable_pub, reason = "the file is a public module of course-config")]

@@ -1,11 +1,11 @@
 //! Runs the tests that a command such as `cargo test 2A` would otherwise miss. Start with `try_forward` in this file.
 //!
 //! The lab tests are the `#[test]` functions in `tests/labs/tests/labs.rs`. Cargo finds them only when it tests the
-//! `labs` package, and only if the filter is lowercase. Without this library, `cargo test 2A`, or `cargo test 2a` in
-//! the `raft` folder, would run no tests and print `ok`.
+//! `lab-tests` package, and only if the filter is lowercase. Without this library, `cargo test 2A`, or `cargo test 2a`
+//! in the `raft` folder, would run no tests and print `ok`.
 //!
-//! To prevent this, `labs` and every student crate include the test program `bridge.rs`, which calls this library. The
-//! library parses the filters, and invokes cargo to run any requested lab tests that no other test binary will run.
+//! To prevent this, `lab-tests` and every student crate include the test program `bridge.rs`, which calls this library.
+//! The library parses the filters, and invokes cargo to run any requested lab tests that no other test binary will run.
 //!
 //! The tests for an optional or bonus part are marked `#[ignore]` until that part is implemented. If a filter matches
 //! only ignored tests, this library runs them anyway, so that testing an unimplemented part fails instead of silently
@@ -61,7 +61,7 @@ fn try_forward(package: &str) -> Result<ExitCode, String> {
     }
     let mut codes = Vec::new();
     if let Some(words) = request.forwarded(package, &selected, &course, &tests)? {
-        codes.push(cargo_test(&["--package=labs".to_owned(), "--test=labs".to_owned()], &words)?);
+        codes.push(cargo_test(&[format!("--package={LABS}"), "--test=labs".to_owned()], &words)?);
     }
     // Run each test binary separately, so that a failure or compile error in one does not hide the others' results.
     for program in request.own_programs(package, &selected, &tests) {

@@ -9,7 +9,7 @@ use plumbing::test_arguments::TestArguments;
 use super::workspace_root;
 
 /// The package that contains the lab tests.
-pub(crate) const LABS: &str = "labs";
+pub(crate) const LABS: &str = "lab-tests";
 
 /// A `#[test]` function in `labs.rs`.
 #[derive(Clone, Copy)]
@@ -171,7 +171,7 @@ impl Request {
         let parts = Vec::from_iter(BTreeSet::from_iter(tests.iter().map(|test| test.part)));
         let hint = course.name_hint(&workspace_root(), filter, &parts, "cargo test");
 
-        // Outside the `labs` package, a filter that merely ends in a part name may be meant for a framework test.
+        // Outside the `lab-tests` package, a filter that merely ends in a part name may be meant for a framework test.
         let is_for_labs = if selected == [LABS] {
             part.is_some() || hint.is_some()
         } else {

@@ -1,6 +1,6 @@
 //! Scans a student's sources to determine whether a part has been started, and whether any of its stubs remain.
 //!
-//! This file uses only std, because the build script of the `labs` package also includes it.
+//! This file uses only std, because the build script of the `lab-tests` package also includes it.
 
 use std::fs;
 use std::path::Path;

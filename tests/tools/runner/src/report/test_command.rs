@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use crate::run::{Job, own_test, strictness, variable};
 
 /// The package that contains the lab tests. It needs no `-p` flag in any folder that students work in.
-const LABS: &str = "labs";
+const LABS: &str = "lab-tests";
 
 /// The runs of a test that a command selects.
 #[derive(Clone, Copy)]
