@@ -11,7 +11,7 @@ use crate::run::Mode;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
     /// The wall-clock limit of a simulated run, not counting waits for a processor. A run on OS threads gets more: see
-    /// [`Limits::wall_of`].
+    /// `wall_of`.
     pub wall: Duration,
     /// The limit on the worker process's resident memory, in KiB. It is enforced only on Linux.
     pub memory_kib: u64,
