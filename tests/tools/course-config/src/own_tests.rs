@@ -10,7 +10,6 @@ use std::path::{Path, PathBuf};
 use toml_edit::{Document, Item};
 
 use crate::layout::FILE_LIST;
-use crate::migration::FORMER_SKELETON_TESTS;
 use crate::{Course, Metadata};
 
 /// The name and the folder of the package that provides the API for writing lab tests.

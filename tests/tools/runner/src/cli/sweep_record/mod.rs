@@ -520,10 +520,8 @@ mod tests {
     fn a_run_that_was_not_executed_is_not_the_shortest() {
         let failed = run(0, "fail") + "\n";
         let untried = run(1, "fail").replace("\"steps\":1", "\"steps\":0").replace("1000000", "0") + "\n";
-        let scoring = grading::suites::Scoring::ByHarm(Default::default());
-        let card = |lines: &[&str]| {
-            reading(lines).expect("it is a record").1.card.long(&Registry::labs(), scoring, Duration::ZERO)
-        };
+        let card =
+            |lines: &[&str]| reading(lines).expect("it is a record").1.card.long(&Registry::labs(), Duration::ZERO);
         let both = card(&[&failed, &untried]);
         assert!(both.contains("2 of 2 seeds failed; the shortest is --seed 0, 1.000s"), "{both}");
         let neither = card(&[&untried, &untried.replace("\"seed\":\"1\"", "\"seed\":\"2\"")]);
