@@ -80,7 +80,6 @@
 //! | `client_end.rs` | [`ClientEnd`], which programs use to make calls |
 //! | `network.rs` | [`Network`], which tests use to connect nodes |
 //! | `tcp/` | calls between real processes, which no lab needs |
-//! | `compat.rs` | former names |
 //!
 //! Boundary: this crate moves bytes between nodes and does not interpret the calls.
 
@@ -91,7 +90,6 @@ mod call_trace;
 mod cause;
 mod client_end;
 mod codec;
-mod compat;
 mod connection_error;
 mod deadline;
 mod delivery;
@@ -110,7 +108,6 @@ mod unreliable;
 pub use arrival_faults::Arrival;
 pub use client_end::ClientEnd;
 pub use codec::{DecodeError, decode, encode, encode_into};
-pub use compat::*;
 pub use diversion::Diversion;
 pub use error::CallError;
 pub use network::Network;

@@ -78,13 +78,6 @@ pub fn may_omit() -> bool {
     dispatch::with_world(|world| world.decisions.get().is_some()) == Some(true)
 }
 
-/// The former name of [`may_omit`].
-#[doc(hidden)]
-#[inline]
-pub fn may_calm() -> bool {
-    may_omit()
-}
-
 /// Returns the effective delay of a message, sync or thread start. This is the drawn delay, or a value close to the
 /// minimum `least` if shrinking has removed the delay. `text` turns the formatted delay into a description for reports.
 #[inline]

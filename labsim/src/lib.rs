@@ -192,7 +192,6 @@
 
 mod base;
 mod check;
-mod compat;
 mod dispatch;
 #[doc(hidden)]
 pub mod interposed;

@@ -168,20 +168,6 @@ impl Node {
         dispatch::on_world(|world| world.is_current(Incarnation { node: self.id, number: incarnation }))
     }
 
-    /// The former name of [`incarnation`](Self::incarnation).
-    #[doc(hidden)]
-    #[track_caller]
-    pub fn life(self) -> u32 {
-        self.incarnation()
-    }
-
-    /// The former name of [`is_in_incarnation`](Self::is_in_incarnation).
-    #[doc(hidden)]
-    #[track_caller]
-    pub fn is_in_life(self, incarnation: u32) -> bool {
-        self.is_in_incarnation(incarnation)
-    }
-
     /// Starts a thread on the node. The thread dies when the node crashes.
     ///
     /// If the node is down the thread never starts, and joining it returns an error.
@@ -395,13 +381,6 @@ impl Node {
         self.change_clock(|clock, now| {
             clock.advanced_by(now, ahead).expect("clock overflow: the maximum time is 584 years")
         });
-    }
-
-    /// The former name of [`advance_clock`](Self::advance_clock).
-    #[doc(hidden)]
-    #[track_caller]
-    pub fn put_clock_forward(self, ahead: Duration) {
-        self.advance_clock(ahead);
     }
 
     #[track_caller]

@@ -78,9 +78,6 @@ fn a_node_may_call_itself() {
     scenario(|pair| {
         pair.serve_echo();
         let end = pair.network.end(pair.server, pair.server);
-        #[expect(deprecated, reason = "programs call it")]
-        let server = end.server();
-        assert_eq!(server, pair.server);
         let call = pair.server.spawn("caller", move || end.call::<u64, u64>("echo", &7));
         assert_eq!(call.join().unwrap(), Ok(7));
     });

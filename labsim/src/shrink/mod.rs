@@ -16,8 +16,6 @@ use std::time::Duration;
 pub use self::run_file::RunFile;
 pub use self::search::shrink;
 use crate::base::decision::{Kept, Name, Taken};
-#[doc(hidden)]
-pub use crate::compat::*;
 
 /// A replay requested by the shrinker. It specifies which faults and preemptions to keep, and how long the replay may
 /// run.

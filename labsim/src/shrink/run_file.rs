@@ -132,12 +132,6 @@ impl RunFile {
         })
     }
 
-    /// The former name of [`first_mismatch`](Self::first_mismatch).
-    #[doc(hidden)]
-    pub fn misfit(&self, now: &[Decision]) -> Option<String> {
-        self.first_mismatch(now)
-    }
-
     fn read_field(&mut self, key: &str, value: &str) -> Result<(), String> {
         let number = || value.parse().map_err(|_| format!("`{key}:` needs a non-negative integer"));
         match key {
