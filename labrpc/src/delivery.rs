@@ -111,7 +111,7 @@ struct Request {
 impl Request {
     fn notify_observers(&self, moment: CallPhase, value: &dyn Message) {
         if let Some(network) = self.network.upgrade() {
-            network.notify_observers(self.call, self.trace.event(), moment, value);
+            network.notify_observers(self.call, self.trace.event(), moment, value, None);
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::panic::Location;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -38,9 +39,16 @@ pub(crate) struct NetworkState {
 impl NetworkState {
     /// Passes a request or reply to every callback registered with `Network::observe`. `event` is the number of the
     /// corresponding `send` or `deliver` event.
-    pub(crate) fn notify_observers(&self, call: CallId, event: u64, moment: CallPhase, value: &dyn Message) {
+    pub(crate) fn notify_observers(
+        &self,
+        call: CallId,
+        event: u64,
+        moment: CallPhase,
+        value: &dyn Message,
+        site: Option<&'static Location<'static>>,
+    ) {
         let CallId { number, caller, server, method, .. } = call;
-        let message = ObservedMessage { call: number, caller, server, method, moment, event, value };
+        let message = ObservedMessage { call: number, caller, server, method, moment, event, value, site };
         self.observers.iter().for_each(|observer| observer(&message));
     }
 

@@ -4,7 +4,6 @@
 //! the event number and the call number.
 
 use std::any::Any;
-use std::cell::Cell;
 use std::fmt;
 use std::panic::Location;
 use std::sync::Arc;
@@ -13,6 +12,7 @@ use labsim::node::Node;
 
 /// A message as it leaves its sender or arrives at its receiver.
 #[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
 pub struct ObservedMessage<'a> {
     /// The number of the call that the message belongs to. A network numbers its calls in order from 1, and a request
     /// and its replies share the number.
@@ -30,6 +30,8 @@ pub struct ObservedMessage<'a> {
     pub event: u64,
     /// The decoded arguments or reply, as a value of the program's own type.
     pub value: &'a dyn Message,
+    /// The source line that makes the call, if the message is a request that is leaving.
+    pub site: Option<&'static Location<'static>>,
 }
 
 /// A value that can be the arguments or the reply of an RPC. An observer can print it, or downcast it if it knows the
@@ -80,19 +82,6 @@ impl ObservedMessage<'_> {
     pub fn is_leaving(&self) -> bool {
         matches!(self.moment, CallPhase::RequestLeaves | CallPhase::ReplyLeaves)
     }
-
-    /// Returns the source line that makes the call, if the message is a request that is leaving. An observer must call
-    /// this before it blocks or makes a call of its own.
-    #[doc(hidden)]
-    pub fn site(&self) -> Option<&'static Location<'static>> {
-        LATEST_SITE.get().filter(|_| self.moment == CallPhase::RequestLeaves)
-    }
-}
-
-thread_local! {
-    /// The source line of the latest call on this OS thread. A field of `ObservedMessage` would break programs that
-    /// construct or destructure one.
-    pub(crate) static LATEST_SITE: Cell<Option<&'static Location<'static>>> = const { Cell::new(None) };
 }
 
 pub(crate) type Observer = Arc<dyn Fn(&ObservedMessage<'_>) + Send + Sync>;

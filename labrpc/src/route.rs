@@ -16,7 +16,7 @@ use crate::deadline::Deadline;
 use crate::error::CallError;
 use crate::network_state::NetworkState;
 use crate::no_reply::{Lost, NoReply};
-use crate::observe::{CallPhase, LATEST_SITE, Message};
+use crate::observe::{CallPhase, Message};
 use crate::packet::Packet;
 
 /// The caller, server and network behind a simulated `ClientEnd`, plus a count of the calls between the two nodes.
@@ -127,15 +127,14 @@ impl Route {
         record::flow::note_call(site, &bytes);
         let request = Packet::request(id, bytes);
         record::amend(request.trace.event(), || [vec![("site", record::place(site))], record::sections()].concat());
-        LATEST_SITE.set(Some(site));
-        network.notify_observers(id, request.trace.event(), CallPhase::RequestLeaves, args);
+        network.notify_observers(id, request.trace.event(), CallPhase::RequestLeaves, args, Some(site));
 
         // Run the call. If a reply arrives, decode it and pass it to the observers.
         let call = Call { id, network: &network, deadline, is_decodable: |bytes| decode_message::<R>(bytes).is_ok() };
         match call.run(request) {
             Ok(packet) => {
                 let reply = decode_reply(method, &packet.bytes);
-                network.notify_observers(id, packet.trace.event(), CallPhase::ReplyArrives, &reply);
+                network.notify_observers(id, packet.trace.event(), CallPhase::ReplyArrives, &reply, None);
                 CallOutcome::Replied(reply)
             }
             Err(NoReply::Refused) => {

@@ -92,7 +92,7 @@ pub fn watch_for_piled_up_calls(network: &Network, layout: GroupLayout, warn: Bo
         let Some((from, to)) = layout.server(message.caller.id()).zip(layout.server(message.server.id())) else {
             return;
         };
-        let origin = message.site().map(|site| Origin { from: message.caller.id(), to: message.server.id(), site });
+        let origin = message.site.map(|site| Origin { from: message.caller.id(), to: message.server.id(), site });
         let mut unanswered = unanswered.lock();
         if !unanswered.is_reported
             && let Some(thread) = labsim::moments::running_thread()

@@ -111,7 +111,8 @@ fn named_below(root: &str, text: &str) -> Vec<String> {
 #[test]
 fn modules_of_labsim_know_only_those_below_them() {
     /// Maps the macros at labsim's crate root, which have no layer, to the module that they count as.
-    const ALIASES: [(&str, &str); 3] = [("select", "channel"), ("select_biased", "channel"), ("thread_local", "thread")];
+    const ALIASES: [(&str, &str); 3] =
+        [("select", "channel"), ("select_biased", "channel"), ("thread_local", "thread")];
     let level = |name: &str| {
         let name = ALIASES.iter().find(|(exported, _)| *exported == name).map_or(name, |(_, module)| module);
         LAYERS.iter().flat_map(|(_, modules)| *modules).position(|module| *module == name)
