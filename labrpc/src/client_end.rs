@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::codec::{decode_reply, encode_message};
-use crate::connection_error::Trouble;
+use crate::connection_error::ConnectionError;
 use crate::deadline::Deadline;
 use crate::error::CallError;
 use crate::network_state::NetworkState;
@@ -35,7 +35,7 @@ pub(crate) trait RemoteCaller: fmt::Debug + Send + Sync {
     fn address(&self) -> &str;
     /// Returns a `ClientEnd` for the server at `address`, reusing this connection's settings, such as TLS.
     fn end_to(&self, address: &str) -> ClientEnd;
-    fn last_error(&self) -> Option<Trouble>;
+    fn last_error(&self) -> Option<ConnectionError>;
     /// Sends a request without waiting, and calls `then` with the result.
     fn call(&self, method: &str, args: &[u8], then: OnReply);
     /// Sends a request and blocks until the reply arrives or the optional `timeout` expires.
@@ -80,7 +80,7 @@ impl ClientEnd {
     /// successful reconnection clears the error.
     ///
     /// Always returns `None` in a simulation, where a caller cannot find out why a call failed.
-    pub fn last_error(&self) -> Option<Trouble> {
+    pub fn last_error(&self) -> Option<ConnectionError> {
         let Transport::Remote(caller) = &self.transport else { return None };
         caller.last_error()
     }

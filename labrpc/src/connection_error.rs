@@ -9,21 +9,21 @@ use std::io::{self, ErrorKind};
 /// rejected.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum Trouble {
+pub enum ConnectionError {
     /// The server did not respond, or the connection was lost.
     Unreachable(String),
     /// The server is reachable, but one side rejected the connection or a request. The string gives the reason.
     Refused(String),
 }
 
-impl Trouble {
-    /// Creates a `Trouble::Refused` from untrusted text sent by the other side.
+impl ConnectionError {
+    /// Creates a `ConnectionError::Refused` from untrusted text sent by the other side.
     pub(crate) fn refused(why: &[u8]) -> Self {
         Self::Refused(printable(&String::from_utf8_lossy(why)))
     }
 }
 
-impl From<io::Error> for Trouble {
+impl From<io::Error> for ConnectionError {
     fn from(error: io::Error) -> Self {
         match error.kind() {
             ErrorKind::InvalidData if error.get_ref().is_some() => Self::Refused(error.to_string()),
@@ -41,14 +41,14 @@ impl From<io::Error> for Trouble {
     }
 }
 
-impl fmt::Display for Trouble {
+impl fmt::Display for ConnectionError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (Self::Unreachable(why) | Self::Refused(why)) = self;
         f.write_str(why)
     }
 }
 
-/// Creates an I/O error for a rejected connection or request. The error converts to [`Trouble::Refused`].
+/// Creates an I/O error for a rejected connection or request. The error converts to [`ConnectionError::Refused`].
 pub(crate) fn refusal(why: impl Into<String>) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, why.into())
 }

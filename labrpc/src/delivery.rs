@@ -109,9 +109,9 @@ struct Request {
 }
 
 impl Request {
-    fn notify_observers(&self, moment: CallPhase, value: &dyn Message) {
+    fn notify_observers(&self, phase: CallPhase, value: &dyn Message) {
         if let Some(network) = self.network.upgrade() {
-            network.notify_observers(self.call, self.trace.event(), moment, value, None);
+            network.notify_observers(self.call, self.trace.event(), phase, value, None);
         }
     }
 

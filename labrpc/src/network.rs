@@ -89,7 +89,7 @@ impl Network {
     ///     let sum = Arc::new(AtomicU64::new(0));
     ///     let seen = Arc::clone(&sum);
     ///     network.observe(move |message| {
-    ///         if message.moment == CallPhase::ReplyLeaves {
+    ///         if message.phase == CallPhase::ReplyLeaves {
     ///             seen.fetch_add(*message.value.downcast_ref::<u64>().unwrap(), Ordering::Relaxed);
     ///         }
     ///     });
@@ -125,7 +125,7 @@ impl Network {
     }
 
     /// Drops, delays or duplicates one message. Call this from an observer while the message is being sent, passing the
-    /// message's `call` and `moment` fields. It has no effect on a message that is already arriving.
+    /// message's `call` and `phase` fields. It has no effect on a message that is already arriving.
     ///
     /// ```
     /// use labrpc::{CallError, CallPhase, Diversion, Network, Service};
@@ -140,8 +140,8 @@ impl Network {
     ///     assert_eq!([1, 2, 3].map(|n: u64| end.call("double", &n)), [Ok(2_u64), Err(CallError::Lost), Ok(6)]);
     /// });
     /// ```
-    pub fn divert(&self, call: u64, moment: CallPhase, diversion: Diversion) {
-        self.state.diversions.add(call, moment, diversion);
+    pub fn divert(&self, call: u64, phase: CallPhase, diversion: Diversion) {
+        self.state.diversions.add(call, phase, diversion);
     }
 
     /// Redirects all future calls from `caller` to `server`, regardless of the endpoint used. Pass `None` to remove the

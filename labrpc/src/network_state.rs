@@ -43,12 +43,12 @@ impl NetworkState {
         &self,
         call: CallId,
         event: u64,
-        moment: CallPhase,
+        phase: CallPhase,
         value: &dyn Message,
         site: Option<&'static Location<'static>>,
     ) {
         let CallId { number, caller, server, method, .. } = call;
-        let message = ObservedMessage { call: number, caller, server, method, moment, event, value, site };
+        let message = ObservedMessage { call: number, caller, server, method, phase, event, value, site };
         self.observers.iter().for_each(|observer| observer(&message));
     }
 

@@ -24,7 +24,7 @@ pub struct ObservedMessage<'a> {
     /// The name of the RPC method that the message belongs to.
     pub method: &'static str,
     /// Whether the message is a request or a reply, and whether it is leaving or arriving.
-    pub moment: CallPhase,
+    pub phase: CallPhase,
     /// The number of the corresponding `send` or `deliver` event, or 0 if the run is not being recorded. An observer
     /// can pass this number to [`amend`](labsim::record::amend) to add details to the event.
     pub event: u64,
@@ -67,7 +67,7 @@ pub enum CallPhase {
 impl ObservedMessage<'_> {
     /// Returns the node that sends this message, which is the caller for a request and the server for a reply.
     pub fn from(&self) -> Node {
-        match self.moment {
+        match self.phase {
             CallPhase::RequestLeaves | CallPhase::RequestArrives => self.caller,
             CallPhase::ReplyLeaves | CallPhase::ReplyArrives => self.server,
         }
@@ -80,7 +80,7 @@ impl ObservedMessage<'_> {
 
     /// True if the message is leaving its sender, false if it is arriving.
     pub fn is_leaving(&self) -> bool {
-        matches!(self.moment, CallPhase::RequestLeaves | CallPhase::ReplyLeaves)
+        matches!(self.phase, CallPhase::RequestLeaves | CallPhase::ReplyLeaves)
     }
 }
 

@@ -18,7 +18,7 @@ pub enum ServerEvent<'a> {
     /// A server sends a message, or receives one.
     Message(&'a MessageEvent<'a>),
     /// A server has accepted a command.
-    Takes {
+    Accepts {
         /// The number of the server that accepted the command.
         server: usize,
     },
@@ -30,7 +30,7 @@ pub enum ServerEvent<'a> {
         is_first: bool,
     },
     /// A server's service has received a snapshot to install.
-    SnapshotTold {
+    InstallsSnapshot {
         /// The number of the server whose service received the snapshot.
         server: usize,
     },
@@ -147,9 +147,9 @@ impl Events for Own {
                 message = MessageEvent { at: known.at, call: known.call, from, to, leaves: known.leaves, said };
                 ServerEvent::Message(&message)
             }
-            Known::Takes { server } => ServerEvent::Takes { server },
+            Known::Accepts { server } => ServerEvent::Accepts { server },
             Known::Applies { server, is_first } => ServerEvent::Applies { server, is_first },
-            Known::SnapshotTold { server } => ServerEvent::SnapshotTold { server },
+            Known::InstallsSnapshot { server } => ServerEvent::InstallsSnapshot { server },
             Known::SnapshotSaved { server } => ServerEvent::SnapshotSaved { server },
             Known::Writes { server, is_cut } => ServerEvent::Writes { server, is_cut },
         });

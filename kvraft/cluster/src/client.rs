@@ -8,7 +8,7 @@ use anyhow::{Result, bail, ensure};
 use clap::{Args, Subcommand};
 use kvraft::{Clerk, ClerkError, Why};
 use labrpc::ClientEnd;
-use labrpc::tcp::Trouble;
+use labrpc::tcp::ConnectionError;
 use parking_lot::Mutex;
 
 use crate::discovery::{self, NoReplyError, Survey};
@@ -215,7 +215,7 @@ impl Client {
     /// Returns a server's reason for rejecting this client, if any endpoint's most recent error is a rejection.
     fn refusal(&self) -> Option<String> {
         self.shared.known.lock().ends.iter().find_map(|end| match end.last_error()? {
-            Trouble::Refused(why) => {
+            ConnectionError::Refused(why) => {
                 Some(format!("; {} rejected the call: {why}", labrpc::tcp::split(&end.address()).1))
             }
             _ => None,

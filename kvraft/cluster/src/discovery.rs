@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
 use labrpc::ClientEnd;
-use labrpc::tcp::{self, Trouble};
+use labrpc::tcp::{self, ConnectionError};
 use raft_config::{Configuration, Servers};
 
 use crate::client_connection;
@@ -68,7 +68,7 @@ fn ask(end: ClientEnd, replies: &mpsc::Sender<(String, Reply)>) {
             (Ok(text), _) => {
                 serde_json::from_str(&text).map_err(|_| Some("its status reply could not be parsed".to_owned()))
             }
-            (Err(_), Some(Trouble::Refused(why))) => Err(Some(why)),
+            (Err(_), Some(ConnectionError::Refused(why))) => Err(Some(why)),
             (Err(_), _) => Err(None),
         };
         let _ = replies.send((end.address(), reply));

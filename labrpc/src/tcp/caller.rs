@@ -16,7 +16,7 @@ use super::outbox::Outbox;
 use super::process_settings::Host;
 use super::socket_halves::{self, Input};
 use crate::client_end::{ClientEnd, OnReply, RemoteCaller, Transport};
-use crate::connection_error::Trouble;
+use crate::connection_error::ConnectionError;
 use crate::error::CallError;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -48,7 +48,7 @@ struct State {
     /// The `Gate::revision` of the handshake data that was last queued. The data is queued again whenever it changes,
     /// so the server receives this revision or a later one before the next request.
     revision: u64,
-    last_error: Option<Trouble>,
+    last_error: Option<ConnectionError>,
     /// True once every clone of the `ClientEnd` has been dropped. The connection then closes when its last call ends.
     is_dropped: bool,
 }
@@ -123,7 +123,7 @@ impl RemoteCaller for Caller {
         self.0.host.end(address)
     }
 
-    fn last_error(&self) -> Option<Trouble> {
+    fn last_error(&self) -> Option<ConnectionError> {
         self.0.state.lock().last_error.clone()
     }
 
@@ -226,7 +226,7 @@ impl Shared {
     }
 
     /// Performs the handshake and then reads replies. No request is sent until both sides have accepted each other.
-    fn run_session(&self, stream: &Arc<TcpStream>, outbox: &Arc<Outbox>) -> Result<(), Trouble> {
+    fn run_session(&self, stream: &Arc<TcpStream>, outbox: &Arc<Outbox>) -> Result<(), ConnectionError> {
         stream.set_nodelay(true)?;
         let (input, mut output) = socket_halves::halves(stream, HANDSHAKE_TIMEOUT);
         let idle_intervals = Arc::new(AtomicU32::new(0));
@@ -255,18 +255,18 @@ impl Shared {
 
     /// Checks the server's handshake response. Fails if the server rejects this caller or the local `Gate` rejects the
     /// server.
-    fn check_handshake(&self, first: &Frame<'_>) -> Result<(), Trouble> {
-        let approve = || self.host.approve(first.body).map_err(|why| Trouble::refused(why.as_bytes()));
+    fn check_handshake(&self, first: &Frame<'_>) -> Result<(), ConnectionError> {
+        let approve = || self.host.approve(first.body).map_err(|why| ConnectionError::refused(why.as_bytes()));
         match first.kind {
             Kind::Hello | Kind::Ping => approve(),
-            Kind::Refused if first.body.is_empty() => Err(Trouble::refused(first.name.as_bytes())),
+            Kind::Refused if first.body.is_empty() => Err(ConnectionError::refused(first.name.as_bytes())),
             // Prefer the local gate's error, which may explain the mismatch better than the server's.
-            Kind::Refused => approve().and(Err(Trouble::refused(first.name.as_bytes()))),
+            Kind::Refused => approve().and(Err(ConnectionError::refused(first.name.as_bytes()))),
             _ => Err(io::Error::from(ErrorKind::InvalidData).into()),
         }
     }
 
-    fn read_replies(&self, frames: &mut Frames<PingingReader<'_>>, outbox: &Outbox) -> Result<(), Trouble> {
+    fn read_replies(&self, frames: &mut Frames<PingingReader<'_>>, outbox: &Outbox) -> Result<(), ConnectionError> {
         let mut last_ping = Instant::now();
         let mut has_reply = false;
         loop {
@@ -285,9 +285,9 @@ impl Shared {
                     }
                     self.finish(call, Ok(body));
                 }
-                Kind::Refused if call == 0 => return Err(Trouble::refused(name.as_bytes())),
+                Kind::Refused if call == 0 => return Err(ConnectionError::refused(name.as_bytes())),
                 Kind::Refused => {
-                    self.state.lock().last_error = Some(Trouble::refused(body));
+                    self.state.lock().last_error = Some(ConnectionError::refused(body));
                     self.finish(call, Err(CallError::Refused));
                 }
                 Kind::Abandoned => self.finish(call, Err(CallError::Lost)),

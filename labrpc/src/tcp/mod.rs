@@ -71,7 +71,7 @@ pub use self::server::{Server, Serving};
 #[cfg(feature = "tls")]
 pub use self::tls::{SERVER_NAME, Tls};
 use crate::client_end::ClientEnd;
-pub use crate::connection_error::Trouble;
+pub use crate::connection_error::ConnectionError;
 
 /// Returns a `ClientEnd` for the server at `address`. The connection is opened on the first call.
 ///

@@ -16,7 +16,7 @@ use super::limits::{Reservation, SMALL_BYTES};
 use super::outbox::Outbox;
 use super::server::Shared;
 use super::socket_halves::{self, Input, Output};
-use crate::connection_error::{Trouble, refusal};
+use crate::connection_error::{ConnectionError, refusal};
 use crate::observe::Message;
 use crate::service::ReplySink;
 
@@ -98,7 +98,7 @@ impl Session {
         if error.kind() == ErrorKind::TimedOut && self.frames.get_mut().socket.has_deadline() {
             reports.refused(self.caller, &format!("timed out waiting for {awaited}"));
         }
-        let Trouble::Refused(why) = error.into() else { return None };
+        let ConnectionError::Refused(why) = error.into() else { return None };
         reports.refused(self.caller, &why);
         Some(why)
     }

@@ -222,8 +222,8 @@ fn a_request_never_reaches_the_service_of_an_earlier_incarnation() {
             pair.network.serve(node, Service::new().method("echo", echo));
             let network = pair.network.clone();
             pair.network.observe(move |message| {
-                if message.moment == CallPhase::RequestLeaves {
-                    network.divert(message.call, message.moment, Diversion::Duplicate(ms(50)));
+                if message.phase == CallPhase::RequestLeaves {
+                    network.divert(message.call, message.phase, Diversion::Duplicate(ms(50)));
                 }
             });
             let calls = [(); 4].map(|()| pair.spawn_echo());

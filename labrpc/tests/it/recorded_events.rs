@@ -314,7 +314,7 @@ fn observers_are_called_in_order_and_may_amend() {
                 assert_eq!(message.event, record::last(), "it is the last event");
                 let value: u64 = *message.value.downcast_ref().unwrap();
                 record::amend(message.event, || vec![("said", (observer * value).into())]);
-                if observer == 2 && message.moment == CallPhase::RequestArrives {
+                if observer == 2 && message.phase == CallPhase::RequestArrives {
                     record::emit("seen", Vec::new);
                 }
             });

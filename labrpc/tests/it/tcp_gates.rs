@@ -5,7 +5,7 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use labrpc::tcp::{self, Gate, Host, Pass, Trouble, Visitor};
+use labrpc::tcp::{self, ConnectionError, Gate, Host, Pass, Visitor};
 use labrpc::{CallError, ClientEnd, Service};
 use parking_lot::Mutex;
 
@@ -67,7 +67,7 @@ fn call(end: &ClientEnd, method: &'static str) -> Result<u64, CallError> {
 fn assert_rejected(end: &ClientEnd, method: &'static str, why: &str) {
     for _ in 0..3 {
         assert_eq!(call(end, method), Err(CallError::Lost));
-        assert_eq!(end.last_error(), Some(Trouble::Refused(why.to_owned())));
+        assert_eq!(end.last_error(), Some(ConnectionError::Refused(why.to_owned())));
     }
 }
 
@@ -142,7 +142,7 @@ fn each_outage_of_a_server_is_reported_once() {
         (host.end(&address), || caller.log.lock().iter().filter(|line| line.contains("refused")).count());
     for outage in 1..=2 {
         (0..3).for_each(|_| assert_eq!(call(&end, "outer"), Err(CallError::Lost)));
-        assert!(matches!(end.last_error(), Some(Trouble::Unreachable(_))));
+        assert!(matches!(end.last_error(), Some(ConnectionError::Unreachable(_))));
         assert_eq!(dials(), outage);
         let serving = tcp::Server::bind(&address).unwrap().serve(Service::new().method("outer", |()| 7_u64));
         assert_eq!(call(&end, "outer"), Ok(7));

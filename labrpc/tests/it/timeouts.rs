@@ -13,7 +13,7 @@ fn call_after(prepare: fn(&Pair)) -> (Result<u64, CallError>, Duration, u64, Vec
         let (pair, arrived) = (Pair::new(), Arc::new(AtomicU64::new(0)));
         let counted = Arc::clone(&arrived);
         pair.network.observe(move |message| {
-            counted.fetch_add(u64::from(message.moment == CallPhase::ReplyArrives), Ordering::Relaxed);
+            counted.fetch_add(u64::from(message.phase == CallPhase::ReplyArrives), Ordering::Relaxed);
         });
         prepare(&pair);
         let (result, took) = timed(|| pair.end.call_timeout("echo", &7_u64, ms(TIMEOUT_MS)));

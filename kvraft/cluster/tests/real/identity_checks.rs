@@ -43,7 +43,7 @@ pub(crate) fn identity(end: &ClientEnd) -> Value {
 pub(crate) fn rejection_reason(end: &ClientEnd, method: &'static str) -> String {
     eventually("a refusal", || {
         assert_eq!(end.call::<(), ()>(method, &()), Err(CallError::Lost));
-        let Some(tcp::Trouble::Refused(why)) = end.last_error() else { return None };
+        let Some(tcp::ConnectionError::Refused(why)) = end.last_error() else { return None };
         Some(why)
     })
 }

@@ -175,7 +175,7 @@ impl Director {
 /// polling alone could miss a `done` that returns true only slightly too early.
 fn poll_after_replies(testbed: &Testbed, ledger: SharedLedger, poll_now: Sender<()>) {
     testbed.network().observe(move |message| {
-        if message.moment == CallPhase::ReplyLeaves && !ledger.lock().reduce_calls.is_empty() {
+        if message.phase == CallPhase::ReplyLeaves && !ledger.lock().reduce_calls.is_empty() {
             let _ = poll_now.try_send(()); // One pending signal is enough.
         }
     });

@@ -52,16 +52,16 @@ pub(crate) fn install(testbed: &Testbed, shared: &SharedLedger, coordinator: Nod
         let mut ledger = shared.lock();
         let warning = callers.lock()[worker].count_poll(&ledger, worker, message);
         let loss = callers.lock()[worker].draw_loss(&mut ledger, worker, message);
-        ledger.workers[worker].has_new_reply |= message.moment == CallPhase::ReplyArrives;
+        ledger.workers[worker].has_new_reply |= message.phase == CallPhase::ReplyArrives;
         let goal = ledger.scenario.goal;
         drop(ledger);
 
         // Reporting a finding or crashing a node is safe only after the ledger has been unlocked.
         if let Some((loss, testbed)) = loss.zip(weak.get()) {
-            testbed.network().divert(message.call, message.moment, loss);
+            testbed.network().divert(message.call, message.phase, loss);
         }
         warning.into_iter().for_each(testbed::report);
-        if goal == Goal::Reply && message.moment == CallPhase::ReplyArrives {
+        if goal == Goal::Reply && message.phase == CallPhase::ReplyArrives {
             machine::cut_short(&shared, message.caller);
         }
     });
@@ -77,7 +77,7 @@ fn check_method(message: &ObservedMessage<'_>, methods: &[&str]) -> Option<Findi
 impl Caller {
     /// Randomly decides whether to drop `message`, within the limits on when and how often messages are lost.
     fn draw_loss(&mut self, ledger: &mut Ledger, worker: usize, message: &ObservedMessage<'_>) -> Option<Diversion> {
-        if message.moment == CallPhase::ReplyArrives {
+        if message.phase == CallPhase::ReplyArrives {
             self.losses_in_a_row = 0;
         }
         let now = labsim::elapsed();
@@ -97,7 +97,7 @@ impl Caller {
 
     /// Counts an outgoing request, and returns a warning if the worker is polling too fast while idle.
     fn count_poll(&mut self, ledger: &Ledger, worker: usize, message: &ObservedMessage<'_>) -> Option<Finding> {
-        if message.moment != CallPhase::RequestLeaves {
+        if message.phase != CallPhase::RequestLeaves {
             return None;
         }
         let now = labsim::elapsed();

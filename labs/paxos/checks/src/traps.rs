@@ -34,10 +34,10 @@ impl Traps {
         let traps = Arc::clone(&shared);
         let weak = testbed.weak();
         testbed.gather_requests(Duration::from_millis(2));
-        testbed.network().observe(move |message| match message.moment {
+        testbed.network().observe(move |message| match message.phase {
             CallPhase::RequestLeaves => {
                 if let Some(testbed) = weak.get().filter(|_| traps.lock().loses(message)) {
-                    testbed.network().divert(message.call, message.moment, Diversion::Lose);
+                    testbed.network().divert(message.call, message.phase, Diversion::Lose);
                 }
             }
             CallPhase::ReplyLeaves => {

@@ -42,7 +42,7 @@ impl Watcher {
     }
 
     pub(crate) fn check(&mut self, message: &ObservedMessage<'_>) -> Option<Finding> {
-        if message.moment == CallPhase::RequestLeaves {
+        if message.phase == CallPhase::RequestLeaves {
             let Some(request) = request_in(message) else {
                 return Some(unknown(message, expected_request(message.method)));
             };
@@ -51,12 +51,12 @@ impl Watcher {
             return finding;
         }
         let request = self.requests.get(&message.call)?.clone();
-        if message.moment == CallPhase::RequestArrives {
+        if message.phase == CallPhase::RequestArrives {
             self.records_of(&request.key)[acceptor_of(message)].note_arrival(&request);
             return None;
         }
         let Some(reply) = reply_in(message, &request) else { return Some(unknown(message, "the provided reply type")) };
-        if message.moment == CallPhase::ReplyLeaves {
+        if message.phase == CallPhase::ReplyLeaves {
             return self.check_reply(message, &request, reply);
         }
 

@@ -42,7 +42,7 @@ pub enum Leg {
 impl Leg {
     /// Returns which message is being sent, or `None` for an arrival. Faults apply only when a message is sent.
     pub fn leaving(message: &ObservedMessage<'_>) -> Option<Self> {
-        match message.moment {
+        match message.phase {
             CallPhase::RequestLeaves => Some(Self::Request),
             CallPhase::ReplyLeaves => Some(Self::Reply),
             CallPhase::RequestArrives | CallPhase::ReplyArrives => None,
@@ -162,7 +162,7 @@ impl<S> FaultRule<S> {
 }
 
 fn describe(message: &ObservedMessage<'_>, diversion: Diversion) -> String {
-    let reply = if message.moment == CallPhase::ReplyLeaves { "the reply to " } else { "" };
+    let reply = if message.phase == CallPhase::ReplyLeaves { "the reply to " } else { "" };
     let fate = match diversion {
         Diversion::Delay(delay) => format!("takes {} ms longer", delay.as_millis()),
         Diversion::Duplicate(delay) => format!("arrives again after {} ms", delay.as_millis()),
@@ -274,7 +274,7 @@ impl Testbed {
         self.network().observe(move |message| {
             let diversion = observed.lock().apply(message, first_owner);
             if let Some((diversion, testbed)) = diversion.zip(testbed.get()) {
-                testbed.network().divert(message.call, message.moment, diversion);
+                testbed.network().divert(message.call, message.phase, diversion);
             }
         });
         InjectedRule(injection)

@@ -21,7 +21,7 @@ impl Testbed {
     pub fn gather_requests(&self, interval: Duration) {
         let interval_us = interval.as_micros().max(1) as u64;
         self.network().observe(move |message| {
-            if message.moment == CallPhase::RequestArrives {
+            if message.phase == CallPhase::RequestArrives {
                 let now = labsim::elapsed();
                 let next = Duration::from_micros((now.as_micros() as u64 + 1).next_multiple_of(interval_us));
                 labsim::record::quietly(|| labsim::thread::sleep(next - now));

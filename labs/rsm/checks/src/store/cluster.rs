@@ -60,7 +60,7 @@ impl Cluster {
             check_method(&group, message, methods.get().map_or(&[], Vec::as_slice));
             let diversion = observed.lock().observe(client as u64, message);
             if let Some(diversion) = diversion {
-                group.network().divert(message.call, message.moment, diversion);
+                group.network().divert(message.call, message.phase, diversion);
             }
         });
         Self { group, clients: Clients::new(testbed), traffic, retried_calls: Arc::default(), versions: Arc::default() }
@@ -135,7 +135,7 @@ fn for_checker(operation: &Operation<Call, Answer>) -> versioned::Operation {
 
 /// Fails the run if a clerk calls a method that the servers do not provide. The clerk would otherwise retry forever.
 fn check_method(testbed: &Testbed, message: &ObservedMessage<'_>, methods: &[&str]) {
-    if message.moment == CallPhase::RequestLeaves && !methods.contains(&message.method) {
+    if message.phase == CallPhase::RequestLeaves && !methods.contains(&message.method) {
         let provided = methods.join("`, `");
         let text =
             format!("the clerk called the method `{}`, but the servers provide only `{provided}`", message.method);

@@ -42,7 +42,7 @@ impl Traffic {
     /// Records a request from `client` or a reply to it. Returns the fault to apply to the message, if any.
     pub(super) fn observe(&mut self, client: u64, message: &ObservedMessage<'_>) -> Option<Diversion> {
         let counts = self.clients.entry(client).or_default();
-        match message.moment {
+        match message.phase {
             CallPhase::RequestLeaves => {
                 counts.requests += 1;
                 counts.attempts += 1;

@@ -264,10 +264,10 @@ impl Armed {
         let one = |moment, server| [Some((moment, server)), None, None];
         match server_event {
             ServerEvent::Message(event) => self.read_message(event),
-            ServerEvent::Takes { server } => one(M::Takes, *server),
+            ServerEvent::Accepts { server } => one(M::Takes, *server),
             ServerEvent::Applies { server, is_first: true } => one(M::Commits, *server),
             ServerEvent::Applies { .. } => [None; 3],
-            ServerEvent::SnapshotTold { server } => one(M::SnapshotTold, *server),
+            ServerEvent::InstallsSnapshot { server } => one(M::SnapshotTold, *server),
             ServerEvent::SnapshotSaved { server } => one(M::SnapshotSaved, *server),
             ServerEvent::Writes { server, is_cut } => {
                 [Some((M::Writes, *server)), is_cut.then_some((M::Cuts, *server)), None]

@@ -39,14 +39,14 @@ struct Try {
 impl Tries {
     pub(super) fn note(&mut self, message: &ObservedMessage<'_>, server: usize) {
         let tries = self.0.entry(message.caller.id()).or_default();
-        if message.moment == CallPhase::RequestLeaves {
+        if message.phase == CallPhase::RequestLeaves {
             let sent_at = labsim::elapsed();
             while tries.front().is_some_and(|oldest| oldest.sent_at + MEMORY < sent_at) {
                 tries.pop_front();
             }
             tries.push_back(Try { call: message.call, sent_at, server, is_handled: false });
         } else if let Some(known) = tries.iter_mut().rfind(|known| known.call == message.call) {
-            known.is_handled = message.moment == CallPhase::RequestArrives;
+            known.is_handled = message.phase == CallPhase::RequestArrives;
         }
     }
 }

@@ -195,7 +195,7 @@ impl RaftGroup {
             if group.server(message.caller.id()).is_some() {
                 return;
             }
-            if message.moment == CallPhase::RequestLeaves {
+            if message.phase == CallPhase::RequestLeaves {
                 methods.lock().insert(message.method);
             }
             if let Some(server) = group.server(message.server.id()) {

@@ -26,7 +26,7 @@ impl RaftGroup {
         let (receivers, group) = (Arc::clone(&self.shared.snapshot_receivers), self.layout().clone());
         let coverage = Arc::clone(&self.artifacts().coverage);
         self.network().observe(move |message| {
-            if message.moment == CallPhase::ReplyLeaves
+            if message.phase == CallPhase::ReplyLeaves
                 && message.method == "InstallSnapshot"
                 && let Some(server) = group.server(message.server.id())
             {

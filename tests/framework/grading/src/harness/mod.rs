@@ -300,7 +300,7 @@ impl RaftGroup {
         let taken = match self.ask(server, |raft| raft.start(command)) {
             Some(Ok(id)) => {
                 self.shared.applies.lock().offer(id.index);
-                self.shared.observer.show(&ServerEvent::Takes { server });
+                self.shared.observer.show(&ServerEvent::Accepts { server });
                 Some((id.index, id.term))
             }
             Some(Err(StartError::NotLeader | StartError::Killed)) | None => None,

@@ -19,7 +19,7 @@ pub enum ServerEvent<'a> {
     /// A server sends a message, or receives one.
     Message(&'a MessageEvent<'a>),
     /// A server has accepted a command.
-    Takes { server: usize },
+    Accepts { server: usize },
     /// A server's service has applied a command.
     Applies {
         server: usize,
@@ -27,7 +27,7 @@ pub enum ServerEvent<'a> {
         is_first: bool,
     },
     /// A server's service has received a snapshot to install.
-    SnapshotTold { server: usize },
+    InstallsSnapshot { server: usize },
     /// A server has saved a snapshot of its service.
     SnapshotSaved { server: usize },
     /// A server has written to its disk, or synced it.

@@ -195,7 +195,7 @@ impl RaftGroup {
                 if applies.last(me) > 0 {
                     self.artifacts().coverage.lock().see(Goal::SnapshotInstalled);
                 }
-                (applies.install(at, me, *index, data), ServerEvent::SnapshotTold { server })
+                (applies.install(at, me, *index, data), ServerEvent::InstallsSnapshot { server })
             }
         };
         // After `kill`, the only requirement is that the server's threads exit.

@@ -59,11 +59,11 @@ impl Testbed {
         self.network().observe(move |message| {
             let Some(mut finding) = watcher.lock()(message) else { return };
             if finding.node.is_none() {
-                let is_at_caller = matches!(message.moment, CallPhase::RequestLeaves | CallPhase::ReplyArrives);
+                let is_at_caller = matches!(message.phase, CallPhase::RequestLeaves | CallPhase::ReplyArrives);
                 finding = finding.on_node(Some(if is_at_caller { message.caller.id() } else { message.server.id() }));
             }
             // Blame the current thread only if it is the sender, because the receiver did not choose the contents.
-            let leaves = matches!(message.moment, CallPhase::RequestLeaves | CallPhase::ReplyLeaves);
+            let leaves = matches!(message.phase, CallPhase::RequestLeaves | CallPhase::ReplyLeaves);
             finding_log::report(if leaves { finding.located() } else { finding });
         });
     }
@@ -99,7 +99,7 @@ impl Testbed {
 /// crash, and send messages for a server that has lost its state.
 #[inline]
 pub fn check_calling_thread(observed: &ObservedMessage<'_>) {
-    let is_checked = observed.moment == CallPhase::RequestLeaves && labsim::is_simulated();
+    let is_checked = observed.phase == CallPhase::RequestLeaves && labsim::is_simulated();
     if is_checked && Node::current() != Some(observed.caller) {
         report_foreign_thread(observed.caller);
     }

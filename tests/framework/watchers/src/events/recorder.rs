@@ -233,7 +233,7 @@ fn progress(progress: &[PeerProgress]) -> Vec<Field> {
 /// Adds the contents of a network message to the event that was already logged for that message.
 #[inline]
 pub fn amend(observed: &ObservedMessage<'_>, contents: Option<&Contents>) {
-    let is_leaving = observed.moment == labrpc::CallPhase::RequestLeaves;
+    let is_leaving = observed.phase == labrpc::CallPhase::RequestLeaves;
     match contents {
         Some(contents) if observed.event != 0 => record::amend(observed.event, || fields_of(contents, is_leaving)),
         Some(_) => {}

@@ -540,10 +540,10 @@ pub fn install(
             then(&event);
         } else {
             let watchers = &mut *messages.lock();
-            if observed.moment == CallPhase::RequestLeaves {
+            if observed.phase == CallPhase::RequestLeaves {
                 watchers.model.other_calls.insert((from, to), labsim::elapsed());
             }
-            if observed.moment == CallPhase::RequestArrives && observed.method == "TimeoutNow" {
+            if observed.phase == CallPhase::RequestArrives && observed.method == "TimeoutNow" {
                 for_each_watcher!(watchers, |watcher| watcher.timeout_now(to));
             }
             watchers.note_other_call(if observed.is_leaving() { from } else { to });

@@ -54,7 +54,7 @@ impl<'a> MessageEvent<'a> {
     /// Raft's RPCs.
     #[inline]
     pub fn read(observed: &ObservedMessage<'a>, from: ServerId, to: ServerId, contents: &'a Contents) -> Option<Self> {
-        let is_request = matches!(observed.moment, CallPhase::RequestLeaves | CallPhase::RequestArrives);
+        let is_request = matches!(observed.phase, CallPhase::RequestLeaves | CallPhase::RequestArrives);
         let payload = match (observed.method, is_request, contents) {
             ("RequestVote", true, Contents::RequestVoteArgs(args)) => RaftMessage::RequestVote(args),
             ("RequestVote", false, Contents::RequestVoteReply(reply)) => RaftMessage::Vote(reply),

@@ -85,7 +85,7 @@ pub fn watch_for_piled_up_calls(network: &Network, layout: GroupLayout, warn: Bo
     let unanswered = Mutex::new(Unanswered::default());
     network.observe(move |message| {
         // These two phases are observed on the thread that makes the call.
-        let is_on_caller = matches!(message.moment, CallPhase::RequestLeaves | CallPhase::ReplyArrives);
+        let is_on_caller = matches!(message.phase, CallPhase::RequestLeaves | CallPhase::ReplyArrives);
         if !is_on_caller || !METHODS.contains(&message.method) {
             return;
         }

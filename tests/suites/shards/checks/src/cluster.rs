@@ -204,7 +204,7 @@ impl Shared {
             return;
         }
         drop(servers);
-        match message.moment {
+        match message.phase {
             CallPhase::RequestLeaves => {
                 let route = Route {
                     caller: message.caller.name(),
@@ -228,7 +228,7 @@ impl Shared {
             CallPhase::ReplyArrives => return self.with_watcher(|watcher| watcher.reply_arrives(message.call)),
         }
         let purpose = self.watcher.lock().purpose(message.call);
-        if let Some(shard) = purpose.shard().filter(|_| message.moment == CallPhase::RequestLeaves) {
+        if let Some(shard) = purpose.shard().filter(|_| message.phase == CallPhase::RequestLeaves) {
             labsim::record::amend(message.event, || vec![("shard", shard.into())]);
         }
         if let (Purpose::Step(step), Some(group)) = (&purpose, group)
@@ -238,7 +238,7 @@ impl Shared {
         }
         let fate = self.faults.lock().fate(message, &purpose);
         if let Some(diversion) = fate.diversion {
-            self.network.divert(message.call, message.moment, diversion);
+            self.network.divert(message.call, message.phase, diversion);
         }
         if let Some(controller) = fate.held {
             self.change_links_from(controller, |link| link.held = true);

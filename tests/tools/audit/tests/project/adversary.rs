@@ -67,7 +67,7 @@ fn requests_come_twice_and_all_calls_are_answered() {
     play(Setup::reliable(3).key_value(None), |lab, director| {
         let counts = Arc::new(Mutex::new((0, 0)));
         let counted = Arc::clone(&counts);
-        lab.network().observe(move |message| match message.moment {
+        lab.network().observe(move |message| match message.phase {
             _ if message.caller.id().0 < 3 => {}
             CallPhase::RequestLeaves => counted.lock().0 += 1,
             CallPhase::RequestArrives => counted.lock().1 += 1,

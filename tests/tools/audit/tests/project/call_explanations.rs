@@ -145,14 +145,14 @@ fn add_own_faults(network: &Network, seed: u64, seen: &Observations) {
         let now = Instant::now();
         let mut all = observed.lock().unwrap();
         let seen = all.entry(message.call).or_default();
-        let is_first = !seen.moments.contains_key(&message.moment);
-        seen.moments.entry(message.moment).or_insert(now);
-        let is_reply = message.moment == CallPhase::ReplyLeaves;
+        let is_first = !seen.moments.contains_key(&message.phase);
+        seen.moments.entry(message.phase).or_insert(now);
+        let is_reply = message.phase == CallPhase::ReplyLeaves;
         let choice = Stream::new(seed, "diversion", message.call, is_reply.into()).below(20) as usize;
         let diversions = [Diversion::Lose, Diversion::Delay(DIVERSION_DELAY), Diversion::Duplicate(ms(10))];
         if let Some(&diversion) = diversions.get(choice).filter(|_| is_first && message.is_leaving()) {
             seen.diversions.insert(is_reply, diversion);
-            diverting.divert(message.call, message.moment, diversion);
+            diverting.divert(message.call, message.phase, diversion);
         }
     });
     let seen = Arc::clone(seen);

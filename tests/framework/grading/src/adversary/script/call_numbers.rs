@@ -19,7 +19,7 @@ pub(crate) fn record_call_numbers(lab: &Lab) {
     }
     let (counts, unanswered) = (Mutex::new(BTreeMap::new()), Mutex::new(BTreeMap::new()));
     lab.network().observe(move |message| {
-        let nth = match message.moment {
+        let nth = match message.phase {
             CallPhase::RequestLeaves => {
                 let ends = (message.caller.id(), message.server.id(), message.method);
                 let nth = *counts.lock().entry(ends).and_modify(|count| *count += 1).or_insert(1_u64);

@@ -109,8 +109,8 @@ impl Injector {
     }
 
     fn observe_message(&self, message: &ObservedMessage<'_>, caller: Party, server: Party) {
-        let ObservedMessage { method, moment, value, .. } = *message;
-        let (phase, it, peer) = match moment {
+        let ObservedMessage { method, value, .. } = *message;
+        let (phase, it, peer) = match message.phase {
             CallPhase::RequestLeaves => (Phase::Sends, caller, server),
             CallPhase::RequestArrives => (Phase::Receives, server, caller),
             CallPhase::ReplyLeaves => (Phase::Replies, server, caller),
@@ -134,7 +134,7 @@ impl Injector {
             self.delay_request(client, message);
         }
         let context =
-            Context { it: Some(it), peer: Some(peer), message: Some((message.call, moment)), is_in_lock: false };
+            Context { it: Some(it), peer: Some(peer), message: Some((message.call, message.phase)), is_in_lock: false };
         self.notice(Occurrence::Message { phase, method, call }, context);
     }
 

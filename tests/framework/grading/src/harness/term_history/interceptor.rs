@@ -74,8 +74,8 @@ impl Controls {
 fn intercept(group: &RaftGroup, controls: &Mutex<Controls>, message: &ObservedMessage<'_>) {
     let number = |node: Node| group.layout().server(node.id()).map(|server| server as usize);
     let Some(server) = number(message.server).filter(|_| message.caller != message.server) else { return };
-    let is_request = message.moment == CallPhase::RequestLeaves;
-    let lose = || group.network().divert(message.call, message.moment, Diversion::Lose);
+    let is_request = message.phase == CallPhase::RequestLeaves;
+    let lose = || group.network().divert(message.call, message.phase, Diversion::Lose);
 
     let Some(caller) = number(message.caller) else {
         match controls.lock().may_send.get_mut(&message.caller).filter(|_| is_request).map(std::mem::take) {

@@ -172,7 +172,7 @@ fn submits(lab: &Lab) {
     let last_request = Arc::new(Mutex::new(None));
     let observed = Arc::clone(&last_request);
     lab.network().observe(move |message| {
-        if message.caller == client && message.moment == CallPhase::RequestArrives {
+        if message.caller == client && message.phase == CallPhase::RequestArrives {
             *observed.lock() = Some((message.to(), message.call));
         }
     });

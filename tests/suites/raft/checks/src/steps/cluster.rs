@@ -130,7 +130,7 @@ impl<'a> Cluster<'a> {
                 .as_ref()
                 .and_then(|contents| MessageEvent::read(message, ServerId(from), ServerId(to), contents));
             let mut state = shared.lock();
-            if message.moment == CallPhase::RequestLeaves {
+            if message.phase == CallPhase::RequestLeaves {
                 state.calls.requests.push((from as usize, labsim::elapsed()));
             }
             let mut calls = std::mem::take(&mut state.calls);
@@ -145,7 +145,7 @@ impl<'a> Cluster<'a> {
                 lab.network().divert(message.call, phase, diversion);
             }
             if let Some((phase, diversion)) =
-                own_fate.and_then(Fate::diversion).filter(|(phase, _)| *phase == message.moment)
+                own_fate.and_then(Fate::diversion).filter(|(phase, _)| *phase == message.phase)
             {
                 events::diverts("step", message.call, phase, diversion);
             }

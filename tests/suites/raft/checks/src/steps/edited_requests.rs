@@ -39,7 +39,7 @@ pub(super) fn with_edited_heartbeats(
 
     let sent = Arc::clone(&requests);
     cluster.lab.network().observe(move |message| {
-        if (message.moment, message.caller, message.server) == (CallPhase::RequestLeaves, sender, receiver)
+        if (message.phase, message.caller, message.server) == (CallPhase::RequestLeaves, sender, receiver)
             && let Some(sent) = &mut *sent.lock()
             && let Some(Contents::AppendEntriesArgs(args)) = student().read(message.value)
         {

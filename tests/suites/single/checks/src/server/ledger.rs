@@ -42,7 +42,7 @@ pub(super) struct Tries {
 
 impl Tries {
     pub(super) fn note(&mut self, message: &ObservedMessage<'_>) {
-        self.note_phase(message.call, message.method, message.moment);
+        self.note_phase(message.call, message.method, message.phase);
     }
 
     fn note_phase(&mut self, call: u64, method: &'static str, phase: CallPhase) {

@@ -84,7 +84,7 @@ impl SingleServer {
         testbed.network().set_long_delays(false);
         testbed.gather_requests(Duration::from_millis(2));
         testbed.network().observe(move |message| {
-            if message.moment == CallPhase::RequestArrives {
+            if message.phase == CallPhase::RequestArrives {
                 return;
             }
             let Some(testbed) = weak.get() else { return };
@@ -96,7 +96,7 @@ impl SingleServer {
                     state.faults.diversion(client as u64, message)
                 };
                 if let Some(diversion) = diversion {
-                    testbed.network().divert(message.call, message.moment, diversion);
+                    testbed.network().divert(message.call, message.phase, diversion);
                 }
             }
         });
@@ -147,7 +147,7 @@ impl SingleServer {
 
 /// Fails the run if a request names a method that the server does not provide. The clerk would otherwise retry forever.
 fn check_method(testbed: &Testbed, message: &ObservedMessage<'_>, methods: &[&str]) {
-    if message.moment == CallPhase::RequestLeaves && !methods.contains(&message.method) {
+    if message.phase == CallPhase::RequestLeaves && !methods.contains(&message.method) {
         let known =
             if methods.is_empty() { "no methods".to_owned() } else { format!("only `{}`", methods.join("`, `")) };
         let message = format!("the clerk called the method `{}`, but the server provides {known}", message.method);
