@@ -16,13 +16,11 @@
 //! | `races` | simultaneous requests and stalled threads, which expose race conditions |
 //!
 //! Boundary: this crate does not depend on any program under test or on any particular test. Lab-specific checks appear
-//! only in the public [`Code`] and [`Rule`](check::Rule) enums, whose variants are kept for compatibility.
+//! only in the public [`Code`] and [`Rule`](check::Rule) enums, whose variants stored runs refer to.
 
 mod actor;
 pub mod check;
 mod clients;
-#[doc(hidden)]
-pub mod compat;
 #[doc(hidden)]
 pub mod decision_ids;
 #[doc(hidden)]
@@ -47,5 +45,7 @@ pub use self::finding_log::report;
 pub use self::history::{History, Operation, Return};
 pub use self::model::Model;
 #[doc(hidden)]
-pub use self::world::{CHECK_INTERVAL, Program, RunLog, THREAD_START_US, WeakGroup, WeakTestbed, check_calling_thread};
+pub use self::world::{
+    CHECK_INTERVAL, GroupSetup, Program, RunLog, THREAD_START_US, WeakGroup, WeakTestbed, check_calling_thread,
+};
 pub use self::world::{ClientHandle, Group, Host, TIME_LIMIT, Testbed, Watching};

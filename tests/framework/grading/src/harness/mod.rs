@@ -137,7 +137,7 @@ impl Deref for RaftGroup {
     }
 }
 
-impl testbed::compat::GroupSetup for Setup {
+impl testbed::GroupSetup for Setup {
     type Group = RaftGroup;
 
     fn start_group(&self, testbed: &Testbed, name: &str) -> RaftGroup {

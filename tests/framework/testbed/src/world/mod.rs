@@ -5,6 +5,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `group.rs` | a group of servers, and how they start and crash |
+//! | `raft_group.rs` | how a test adds a Raft group |
 //! | `network_faults.rs` | cuts, partitions and slow links |
 //! | `node_handles.rs` | the handles that server and client programs use to access their nodes |
 //! | `watchers.rs` | checks that run on every published value and message |
@@ -19,6 +20,7 @@ mod assertions;
 mod group;
 mod network_faults;
 mod node_handles;
+mod raft_group;
 mod run_log;
 mod shrinker_hooks;
 mod watchers;
@@ -35,6 +37,7 @@ use parking_lot::Mutex;
 use self::group::GroupState;
 pub use self::group::{Group, Program, THREAD_START_US, WeakGroup};
 pub use self::node_handles::{CHECK_INTERVAL, ClientHandle, Host};
+pub use self::raft_group::GroupSetup;
 pub use self::run_log::RunLog;
 pub use self::watchers::check_calling_thread;
 use crate::events;

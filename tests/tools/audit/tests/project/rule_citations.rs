@@ -2,12 +2,21 @@
 
 use std::fs;
 
-use testbed::compat::{MEMBERSHIP, RULES};
+use tests::check::Rule;
 
 use super::root;
 
 /// The ids of the Figure 13 rules about sending a snapshot in chunks, which no lab asks for.
 const CHUNK_RULES: [&str; 3] = ["InstallSnapshot.2", "InstallSnapshot.3", "InstallSnapshot.4"];
+
+/// Returns the ids of the rules in Figures 2 and 13, including two implicit ones, and of the membership rules.
+fn rules() -> impl Iterator<Item = &'static str> {
+    let is_numbered = |id: &str| id.contains('.') && !id.starts_with("Figure3.");
+    Rule::ALL
+        .iter()
+        .map(|rule| rule.id())
+        .filter(move |id| is_numbered(id) || ["Persistent", "StaleReply"].contains(id))
+}
 
 /// Returns the file, line number and text of each source line in these folders, without unit tests.
 fn lines(folders: &[&str]) -> Vec<(String, usize, String)> {
@@ -29,8 +38,7 @@ fn lines(folders: &[&str]) -> Vec<(String, usize, String)> {
 fn cited(line: &str) -> Vec<&str> {
     let is_part = |c: char| c.is_ascii_alphanumeric() || c == '.';
     let ids = line.split(|c| !is_part(c)).map(|word| word.trim_end_matches('.'));
-    let families: Vec<&str> =
-        RULES.iter().chain(&MEMBERSHIP).filter_map(|rule| rule.split_once('.')).map(|(family, _)| family).collect();
+    let families: Vec<&str> = rules().filter_map(|rule| rule.split_once('.')).map(|(family, _)| family).collect();
     ids.filter(|word| word.split_once('.').is_some_and(|(family, _)| families.contains(&family))).collect()
 }
 
@@ -47,7 +55,7 @@ fn uncited(folder: &str) -> Vec<&'static str> {
         // Ignore module docs, because a citation must be next to the code that implements the rule.
         !comments.iter().any(|(.., line)| !line.starts_with("//!") && is_cited(line))
     };
-    RULES.into_iter().chain(MEMBERSHIP).filter(is_uncited).collect()
+    rules().filter(is_uncited).collect()
 }
 
 #[test]
@@ -58,14 +66,15 @@ fn every_rule_is_cited_at_a_line_that_obeys_it() {
 
 #[test]
 fn the_raft_of_the_handouts_cites_every_rule_of_its_parts() {
-    assert_eq!(uncited("tests/suites/raft/solutions/handout"), [&CHUNK_RULES[..], &MEMBERSHIP].concat());
+    let left_out = rules().filter(|rule| CHUNK_RULES.contains(rule) || rule.starts_with("Membership."));
+    assert_eq!(uncited("tests/suites/raft/solutions/handout"), Vec::from_iter(left_out));
 }
 
 #[test]
 fn no_rule_is_cited_that_the_paper_does_not_have() {
     for (file, number, line) in lines(&["raft/src", "raft/src/extensions", "tests/suites/raft/solutions/handout"]) {
         for id in cited(&line) {
-            assert!(RULES.contains(&id) || MEMBERSHIP.contains(&id), "{file}:{number} cites {id}");
+            assert!(rules().any(|rule| rule == id), "{file}:{number} cites {id}");
         }
     }
 }

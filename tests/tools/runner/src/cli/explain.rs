@@ -98,8 +98,7 @@ fn unknown(registry: &Registry, word: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use grading::check::Code;
-    use grading::testbed::compat::says;
+    use grading::check::{Code, RuleId};
 
     fn explain(word: &str) -> Result<String, String> {
         explained(&Registry::labs(), &[word.to_owned()])
@@ -111,7 +110,7 @@ mod tests {
     fn a_section_says_more_than_a_report() {
         for (rule, text) in sections() {
             let text = text.replace('\n', " ");
-            let output = says(rule);
+            let output = RuleId::find(rule).and_then(RuleId::statement).unwrap_or_default();
             let begins = text.to_lowercase().starts_with(&format!("{}.", output.to_lowercase()));
             assert!(output.is_empty() || begins, "{rule}: a report says \"{output}\"");
             assert!(text.len() > output.len() + 40, "{rule}: the page says no more than a report");

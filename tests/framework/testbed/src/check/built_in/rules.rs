@@ -6,7 +6,7 @@ use crate::check::RuleId;
 
 /// The part of the Raft paper, or the lab, that a rule comes from.
 #[derive(Clone, Copy)]
-pub(crate) enum Group {
+enum Group {
     /// The algorithm's rules in Figures 2 and 13, including implicit ones such as ignoring stale replies.
     Algorithm,
     /// The safety properties in the paper's Figure 3, and the other properties that a run must have, such as
@@ -155,24 +155,6 @@ impl std::fmt::Display for Rule {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.pad(self.id())
     }
-}
-
-/// Returns the ids, such as `Leaders.4`, of the rules in `group`, or of all rules if `group` is `None`.
-pub(crate) const fn ids<const COUNT: usize>(group: Option<Group>) -> [&'static str; COUNT] {
-    let (mut ids, mut found, mut row) = ([""; COUNT], 0, 0);
-    while row < TABLE.len() {
-        let is_meant = match group {
-            Some(group) => group as u8 == TABLE[row].1 as u8,
-            None => true,
-        };
-        if is_meant {
-            ids[found] = TABLE[row].0;
-            found += 1;
-        }
-        row += 1;
-    }
-    assert!(found == COUNT, "the list has room for exactly the rules of its group");
-    ids
 }
 
 #[cfg(test)]
