@@ -13,7 +13,6 @@
 //! Boundary: this crate accesses student code only through the interface in [`student`], and uses Raft's types as the
 //! skeleton defines them. It does not depend on any test.
 
-mod compat;
 pub mod events;
 #[cfg(test)]
 mod idle_student;

@@ -94,9 +94,8 @@ impl ApplyProgress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
     use crate::watch::test_fixtures::{S1, ViewExt, view};
-    use testbed::check::Violation;
+    use testbed::check::Rule;
 
     fn known() -> ClusterModel {
         let mut model = ClusterModel::new(2);
@@ -105,11 +104,11 @@ mod tests {
     }
 
     /// Runs the check on a series of states of S1, each given as milliseconds, commit index and last applied index.
-    fn judged(steps: &[(u64, Index, Index)]) -> Result<(), Violation> {
+    fn judged(steps: &[(u64, Index, Index)]) -> Result<(), Finding> {
         let mut applying = ApplyProgress::default();
         steps.iter().try_for_each(|(millis, commit, applied)| {
             let view = view(S1, 1, &[1; 9]).commits(*commit).applied(*applied);
-            applying.judge(&known(), &view, Duration::from_millis(*millis)).map_err(Violation::from)
+            applying.judge(&known(), &view, Duration::from_millis(*millis))
         })
     }
 
@@ -122,8 +121,8 @@ mod tests {
         let one_more = [(0, 9000, 9000), (5, 9001, 9001), (10, 9002, 9001), (2000, 9002, 9001)];
         assert!(judged(&one_more).is_err(), "the last was one entry");
         let broken = judged(&[(0, 3, 3), (100, 4, 3), (600, 4, 3), (1200, 4, 3)]).unwrap_err();
-        assert_eq!(broken.rule, Some("Stuck"));
-        assert!(broken.message.starts_with("S1 knew at 0.100s that index 4 was committed"), "{}", broken.message);
+        assert_eq!(broken.rule, Some(Rule::Stuck));
+        assert!(broken.message().starts_with("S1 knew at 0.100s that index 4 was committed"), "{}", broken.message());
     }
 
     /// Shows that the check starts afresh after a restart, when the server delivers its whole log again from index 0.
@@ -166,6 +165,6 @@ mod tests {
     #[test]
     fn a_late_apply_names_the_commit_index_from_when_the_wait_began_2b() {
         let broken = judged(&[(100, 4, 3), (600, 7, 3), (1200, 9, 3)]).unwrap_err();
-        assert!(broken.message.starts_with("S1 knew at 0.100s that index 4 was committed"), "{}", broken.message);
+        assert!(broken.message().starts_with("S1 knew at 0.100s that index 4 was committed"), "{}", broken.message());
     }
 }

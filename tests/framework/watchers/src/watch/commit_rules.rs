@@ -219,11 +219,9 @@ mod tests {
     use raft_interface::AppendEntriesArgs;
 
     use super::*;
-    use crate::watch::Watcher;
     use crate::watch::message_event::RaftMessage;
-    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, view};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, rule_id, view};
     use raft_interface::Term;
-    use testbed::check::Violation;
 
     /// Builds a cluster of three in which S0 leads term 2 with entries of terms 1, 2, 2. The first `saved` entries are
     /// on S0's disk, and S1 has acknowledged the entries up to index `confirmed`.
@@ -240,7 +238,7 @@ mod tests {
         let judged = cluster.show(&mut Committed, after);
         judged
             .map(|()| cluster.model.commit(after.server, after.commit_index, cluster.moment))
-            .map_err(|broken| (broken.rule.unwrap(), broken.message))
+            .map_err(|broken| (broken.rule.unwrap().id(), broken.message()))
     }
 
     fn rule(cluster: &mut Cluster, after: &View) -> Option<&'static str> {
@@ -335,9 +333,9 @@ mod tests {
                 |cluster: &Cluster, leaves| cluster.message_event(9, S0, S1, leaves, RaftMessage::AppendEntries(&says));
             assert!(cluster.model.announces(&event(&cluster, false)).is_none(), "it has arrived before it left");
             let judged = Committed.hear(&cluster.model, &event(&cluster, true));
-            assert_eq!(judged.as_ref().err().and_then(|broken| broken.rule), expected);
-            let says_why = |broken: &Violation| {
-                broken.message.ends_with("; it sent this commit index to S1 before reporting the index in its view")
+            assert_eq!(judged.clone().err().and_then(rule_id), expected);
+            let says_why = |broken: &Finding| {
+                broken.message().ends_with("; it sent this commit index to S1 before reporting the index in its view")
             };
             assert!(judged.as_ref().err().is_none_or(says_why), "{judged:?}");
             if judged.is_ok() {

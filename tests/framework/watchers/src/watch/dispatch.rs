@@ -23,7 +23,7 @@ use super::timeout_diagnosis::Diagnosis;
 use super::view_repair::{Repair, repair};
 use super::watcher::{AllWatchers, Watcher, for_each_watcher};
 use super::{
-    ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, RaftMessage, Reason, configuration_tracker, end_run,
+    ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, RaftMessage, configuration_tracker, end_run,
     panic_diagnosis,
 };
 use crate::events::{self, Recorder};
@@ -426,11 +426,6 @@ impl Watchers {
 
     /// Explains why the servers in `among` have made no progress from the time `since` on. `received` is the last index
     /// that each server's service has received, where that is known.
-    pub fn why_no_progress(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Reason {
-        self.diagnose(since, among, received).into()
-    }
-
-    /// Like `why_no_progress`, but returns a structured `Diagnosis` that also identifies the servers involved.
     pub fn diagnose(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Diagnosis {
         if !self.model.is_intact() {
             return Diagnosis::default();

@@ -67,6 +67,7 @@ mod tests {
     use super::*;
     use crate::watch::test_fixtures::see;
     use crate::watch::test_fixtures::view_of;
+    use testbed::check::Rule;
 
     fn view(server: u32, term: Term, role: RoleName) -> View {
         View { term, role, ..view_of(server) }
@@ -87,7 +88,7 @@ mod tests {
         see(&mut watcher, Duration::from_millis(100), &view(0, 4, RoleName::Leader)).unwrap();
         see(&mut watcher, Duration::from_millis(150), &view(1, 5, RoleName::Leader)).unwrap();
         let broken = see(&mut watcher, Duration::from_millis(200), &view(2, 4, RoleName::Leader)).unwrap_err();
-        assert_eq!(broken.rule, Some("Figure3.ElectionSafety"));
-        assert_eq!(broken.message, "two leaders in term 4: S0 since 0.100s and S2 since 0.200s");
+        assert_eq!(broken.rule, Some(Rule::ElectionSafety));
+        assert_eq!(broken.message(), "two leaders in term 4: S0 since 0.100s and S2 since 0.200s");
     }
 }

@@ -136,9 +136,9 @@ impl Watcher for Heartbeats {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
     use crate::watch::message_event::RaftMessage;
     use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, view};
+    use testbed::check::Rule;
 
     /// Runs the heartbeat check on S0, the leader of term 3, and returns the time and the message of the first finding,
     /// if any. `sends` lists S0's heartbeats as pairs of a time in milliseconds and a receiver. `then` is a state to
@@ -151,8 +151,8 @@ mod tests {
             cluster.moment = begun + Duration::from_millis(millis);
             let judged = watcher.repeats(&cluster.model, &view(S1, 3, &[]), cluster.moment);
             if let Err(broken) = judged {
-                assert_eq!(broken.rule, Some("Leaders.1"));
-                return Some((millis, broken.message));
+                assert_eq!(broken.rule, Some(Rule::Leaders1));
+                return Some((millis, broken.message()));
             }
             for (_, peer) in sends.iter().filter(|(at, _)| *at == millis) {
                 watcher

@@ -38,7 +38,7 @@ impl Watcher for LeaderCompleteness {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, id, view};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, id, rule_id, view};
 
     #[test]
     fn a_new_leader_has_the_entries_committed_in_earlier_terms_2b() {
@@ -58,7 +58,7 @@ mod tests {
 
             let after = view(S1, term, log).leads();
             let judged = cluster.show(&mut LeaderCompleteness, &after);
-            assert_eq!(judged.err().and_then(|broken| broken.rule), rule, "term {term}, {log:?}");
+            assert_eq!(judged.err().and_then(rule_id), rule, "term {term}, {log:?}");
         }
     }
 }

@@ -89,10 +89,10 @@ fn breach(id: EntryId, first: &Sent, second: &Sent) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
     use crate::watch::test_fixtures::message_event;
     use raft_interface::{AppendEntriesArgs, Entry, Index};
     use testbed::check::Kind;
+    use testbed::check::Rule;
 
     fn sends(prev: (Term, Index), entries: &[(Term, &str)]) -> AppendEntriesArgs {
         let entry =
@@ -114,8 +114,8 @@ mod tests {
         watcher.hear(&ClusterModel::new(3), &message_event(0, 1, true, RaftMessage::AppendEntries(&first))).unwrap();
         let broken =
             watcher.hear(&ClusterModel::new(3), &message_event(2, 1, true, RaftMessage::AppendEntries(args))).err()?;
-        assert_eq!(broken.rule, Some("Figure3.LogMatching"));
-        Some(broken.message)
+        assert_eq!(broken.rule, Some(Rule::LogMatching));
+        Some(broken.message())
     }
 
     #[test]

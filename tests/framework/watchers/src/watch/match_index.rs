@@ -95,9 +95,9 @@ impl Watcher for MatchIndex {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
     use crate::watch::message_event::RaftMessage;
-    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, no, view};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, no, rule_id, view};
+    use testbed::check::Rule;
 
     /// Returns the rule that is broken, if any, when the leader S0 publishes the match indexes `matched` in term 3. S1
     /// has confirmed index 2 in term 1, and S2 index 3 in term 3. If `had_led` is true, S0 has already published a
@@ -112,7 +112,7 @@ mod tests {
         cluster.confirm(S0, S2, 3, id(3, 3));
         let after = view(S0, 3, &[1, 1, 3]).leads().believes(matched);
         let diff = cluster.publish(&after);
-        MatchIndex.observe(&cluster.model, &diff, &after, cluster.moment).err().and_then(|broken| broken.rule)
+        MatchIndex.observe(&cluster.model, &diff, &after, cluster.moment).err().and_then(rule_id)
     }
 
     #[test]
@@ -125,7 +125,7 @@ mod tests {
         {
             let diff = cluster.publish(&view);
             let broken = MatchIndex.observe(&cluster.model, &diff, &view, cluster.moment).err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule, "{view:?}");
+            assert_eq!(broken.and_then(rule_id), rule, "{view:?}");
             cluster.confirm(S0, S1, 1, id(1, 2));
         }
     }
@@ -141,8 +141,8 @@ mod tests {
         let after = view(S0, 3, &[1, 1, 3]).leads().believes(&[(S1, 2)]);
         let diff = cluster.publish(&after);
         let broken = MatchIndex.observe(&cluster.model, &diff, &after, cluster.moment).unwrap_err();
-        assert_eq!(broken.rule, Some("Leaders.3"));
-        assert!(broken.message.ends_with("in this term; its last reply was a rejection"), "{}", broken.message);
+        assert_eq!(broken.rule, Some(Rule::Leaders3));
+        assert!(broken.message().ends_with("in this term; its last reply was a rejection"), "{}", broken.message());
     }
 
     #[test]

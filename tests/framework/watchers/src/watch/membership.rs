@@ -186,7 +186,7 @@ mod tests {
         cluster.ask(S0, S1, RaftMessage::AppendEntries(&sent));
         let changed = sent.entries.iter().map(Shown::of).collect();
         let shown = View { changed, ..view(S0, 1, &vec![1; steps.len()]).leads().commits(commit_index) };
-        cluster.show(&mut Membership::default(), &shown).err()?.rule
+        cluster.show(&mut Membership::default(), &shown).err()?.rule.map(testbed::check::Rule::id)
     }
 
     #[test]

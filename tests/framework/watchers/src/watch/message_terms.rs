@@ -293,10 +293,9 @@ fn request_of(event: &MessageEvent<'_>) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
     use crate::watch::test_fixtures::message_event;
     use crate::watch::test_fixtures::view_of;
-    use crate::watch::test_fixtures::{Cluster, S0, S1, append, id, request_vote, see, view, vote};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, append, id, request_vote, rule_id, see, view, vote};
     use raft_interface::{AppendEntriesReply, RequestVoteReply};
 
     /// Runs the term check on a series of S0's messages, and returns the id of the rule that the last one breaks, if
@@ -314,7 +313,7 @@ mod tests {
             watcher.hear(&ClusterModel::new(2), &payload)
         };
         before.iter().for_each(|step| hear(step).unwrap());
-        hear(last).err().and_then(|broken| broken.rule)
+        hear(last).err().and_then(rule_id)
     }
 
     #[test]
@@ -329,7 +328,7 @@ mod tests {
             })
         };
         assert_eq!(judge(1499), Ok(()));
-        assert_eq!(judge(1000).map_err(|violation| violation.rule), Err(Some("Monotone")));
+        assert_eq!(judge(1000).map_err(rule_id), Err(Some("Monotone")));
     }
 
     #[test]
@@ -354,7 +353,7 @@ mod tests {
                 .hear(&cluster.model, &cluster.message_event(asks, S0, S1, true, RaftMessage::Vote(&rejects)))
                 .unwrap();
             let broken = Terms::default().hear(&cluster.model, &says).err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule, "{asked} {answered}");
+            assert_eq!(broken.and_then(rule_id), rule, "{asked} {answered}");
         }
     }
 
@@ -367,7 +366,7 @@ mod tests {
                 if is_next_incarnation {
                     watcher.begin_life(&ClusterModel::new(2), S0, Duration::ZERO);
                 }
-                watcher.hear(&ClusterModel::new(2), &event).err().and_then(|broken| broken.rule)
+                watcher.hear(&ClusterModel::new(2), &event).err().and_then(rule_id)
             };
             messages.map(judge)
         };
@@ -428,7 +427,7 @@ mod tests {
         let mut watcher = Terms::default();
         let mut hear = |cluster: &Cluster, millis, payload| {
             let event = MessageEvent { at: Duration::from_millis(millis), ..message_event(0, 1, true, payload) };
-            watcher.hear(&cluster.model, &event).err().and_then(|broken| broken.rule)
+            watcher.hear(&cluster.model, &event).err().and_then(rule_id)
         };
         assert_eq!(hear(&cluster, 0, RaftMessage::RequestVote(&asks)), None);
         let later = vote(5);
@@ -463,7 +462,7 @@ mod tests {
             let broken = watcher
                 .hear(&cluster.model, &cluster.message_event(9, S0, S1, true, RaftMessage::RequestVote(&asks)))
                 .err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule);
+            assert_eq!(broken.and_then(rule_id), rule);
         }
     }
 
@@ -482,7 +481,7 @@ mod tests {
             hear(millis, 0, false, RaftMessage::RequestVote(&asks)).unwrap();
             let answer = AppendEntriesReply { term: 2, ..Default::default() };
             let broken = hear(1500, 1, true, RaftMessage::Appended(&answer)).err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule, "{S0} after {millis} ms");
+            assert_eq!(broken.and_then(rule_id), rule, "{S0} after {millis} ms");
         }
         // S0 is the leader itself, which only its messages reveal.
         for (says_millis, rule) in [(0, None), (900, Some("AllServers.2"))] {
@@ -500,7 +499,7 @@ mod tests {
             hear(0, 0, true, RaftMessage::AppendEntries(&leads)).unwrap();
             hear(says_millis + 100, 1, false, RaftMessage::RequestVote(&asks)).unwrap();
             let broken = hear(1500, 0, true, RaftMessage::AppendEntries(&leads)).err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule, "{says_millis} ms after its message");
+            assert_eq!(broken.and_then(rule_id), rule, "{says_millis} ms after its message");
         }
         // S0 receives the request, but becomes the leader before handling it.
         let mut watcher = Terms::default();
@@ -521,7 +520,7 @@ mod tests {
                 ..message_event(0, 1, true, RaftMessage::AppendEntries(&heartbeat))
             };
             let broken = watcher.hear(&ClusterModel::new(2), &late).err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule);
+            assert_eq!(broken.and_then(rule_id), rule);
         }
     }
 
@@ -532,7 +531,7 @@ mod tests {
         let call = cluster.ask(S1, S0, RaftMessage::RequestVote(&request_vote(3, S1, id(0, 0))));
         let granted = vote(0);
         let reply = cluster.message_event(call, S0, S1, true, RaftMessage::Vote(&granted));
-        let message = Terms::default().hear(&cluster.model, &reply).unwrap_err().message;
+        let message = Terms::default().hear(&cluster.model, &reply).unwrap_err().message();
         assert!(message.ends_with("it stayed in term 2"), "{message}");
     }
 }

@@ -134,10 +134,9 @@ impl Watcher for RoleTransitions {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
     use raft_interface::RequestVoteReply;
 
-    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, no, view, yes};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, no, rule_id, view, yes};
 
     /// Plays a scenario in which S0, the leader of term 3 among three servers, changes to the state `then`, and returns
     /// the rule that this breaks. If `answered` is `(delay, term)`, S1 first rejects a request with that term, after
@@ -153,7 +152,7 @@ mod tests {
                 .unwrap();
         }
         cluster.moment += Duration::from_millis(later);
-        cluster.show(&mut watcher, then).err().and_then(|broken| broken.rule)
+        cluster.show(&mut watcher, then).err().and_then(rule_id)
     }
 
     #[test]
@@ -200,7 +199,7 @@ mod tests {
             let diff = ViewDiff { before: cluster.model.server(S0).last_view, ..ViewDiff::default() };
             let broken =
                 watcher.observe(&cluster.model, &diff, &follows, cluster.moment + Duration::from_millis(after));
-            assert_eq!(broken.err().and_then(|broken| broken.rule), rule, "{after} ms after an answer");
+            assert_eq!(broken.err().and_then(rule_id), rule, "{after} ms after an answer");
         }
         // With five servers, replies from one follower do not make a majority.
         let (mut cluster, mut watcher) = (Cluster::new(5), RoleTransitions::default());
@@ -213,7 +212,7 @@ mod tests {
                 .unwrap();
             let diff = ViewDiff { before: cluster.model.server(S0).last_view, ..ViewDiff::default() };
             let broken = watcher.observe(&cluster.model, &diff, &view(S0, 3, &[]), cluster.moment).err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule, "{peer} answers");
+            assert_eq!(broken.and_then(rule_id), rule, "{peer} answers");
         }
     }
 
@@ -228,7 +227,7 @@ mod tests {
     fn a_leader_without_replies_is_not_said_to_have_had_any_2a() {
         let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
-        let message = cluster.show(&mut watcher, &view(S0, 3, &[])).unwrap_err().message;
+        let message = cluster.show(&mut watcher, &view(S0, 3, &[])).unwrap_err().message();
         assert!(!message.contains("replying"), "{message}");
     }
 }

@@ -165,11 +165,11 @@ fn left_over(moment: Duration, model: &ClusterModel, before: Option<LastView>, v
 mod tests {
     use super::*;
     use crate::watch::RaftMessage;
-    use crate::watch::Watcher;
     use crate::watch::test_fixtures::message_event;
     use crate::watch::test_fixtures::view_of;
     use crate::watch::test_fixtures::{Cluster, see};
     use raft_interface::{EntryId, RequestVoteArgs, RequestVoteReply};
+    use testbed::check::Rule;
 
     fn view(server: u32, term: Term, voted_for: Option<u32>) -> View {
         View { term, voted_for: voted_for.map(ServerId), ..view_of(server) }
@@ -192,8 +192,8 @@ mod tests {
             see(&mut watcher, Duration::from_millis(millis), &view(3, 4, vote)).unwrap();
         }
         let broken = see(&mut watcher, Duration::from_millis(200), &view(3, 4, Some(2))).unwrap_err();
-        assert_eq!(broken.rule, Some("OneVotePerTerm"));
-        assert_eq!(broken.message, "S3 voted for both S1 and S2 in term 4, as seen at 0.100s and 0.200s");
+        assert_eq!(broken.rule, Some(Rule::OneVotePerTerm));
+        assert_eq!(broken.message(), "S3 voted for both S1 and S2 in term 4, as seen at 0.100s and 0.200s");
     }
 
     #[test]
@@ -213,7 +213,7 @@ mod tests {
             assert!(see(&mut watcher, Duration::ZERO, &view(1, 4, Some(3))).is_err());
             watcher.begin_life(&ClusterModel::new(3), ServerId(1), Duration::ZERO);
             let broken = see(&mut watcher, Duration::ZERO, &view(1, 4, Some(3))).err();
-            assert_eq!(broken.and_then(|broken| broken.rule), rule);
+            assert_eq!(broken.and_then(rule_id), rule);
         }
     }
 
@@ -231,7 +231,7 @@ mod tests {
         ] {
             let diff = cluster.publish(&view);
             let broken = watcher.observe(&cluster.model, &diff, &view, cluster.moment).err();
-            assert_eq!(broken.map(|broken| broken.message).as_deref(), message);
+            assert_eq!(broken.map(|broken| broken.message()).as_deref(), message);
         }
     }
 
@@ -246,7 +246,7 @@ mod tests {
             watcher
                 .hear(&ClusterModel::new(3), &message_event(1, to, leaves, RaftMessage::Vote(reply)))
                 .err()
-                .and_then(|broken| broken.rule)
+                .and_then(rule_id)
         };
         assert_eq!(hear(2, true, &granted), None);
         assert_eq!(hear(2, false, &granted), None, "it arrives");
@@ -256,7 +256,11 @@ mod tests {
         let broken = watcher
             .hear(&ClusterModel::new(3), &message_event(1, 0, true, RaftMessage::RequestVote(&asks)))
             .unwrap_err();
-        assert_eq!(broken.rule, Some("OneVotePerTerm"), "it is a candidate in a term in which it voted for another");
+        assert_eq!(
+            broken.rule,
+            Some(Rule::OneVotePerTerm),
+            "it is a candidate in a term in which it voted for another"
+        );
     }
 
     /// Shows that a `voted_for` kept into a new term is reported, unless the same candidate has asked again or is the

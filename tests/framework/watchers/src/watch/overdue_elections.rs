@@ -163,10 +163,9 @@ impl Watcher for Timers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
-    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, view, vote};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, rule_id, view, vote};
     use raft_interface::RequestVoteReply;
-    use testbed::check::Violation;
+    use testbed::check::Rule;
 
     fn campaigns(term: raft_interface::Term) -> View {
         View { role: RoleName::Candidate, ..view(S1, term, &[]) }.votes_for(S1)
@@ -174,7 +173,7 @@ mod tests {
 
     /// Returns the violation, if any, that is reported after S1 has been silent for `millis` ms. Before that, S1
     /// publishes the states `shown` (from 300 ms on, 1 ms apart) and handles `last`, a request and its reply.
-    fn judged(shown: &[View], last: Option<(RaftMessage<'_>, RaftMessage<'_>)>, millis: u64) -> Option<Violation> {
+    fn judged(shown: &[View], last: Option<(RaftMessage<'_>, RaftMessage<'_>)>, millis: u64) -> Option<Finding> {
         let (mut cluster, mut watcher) = (Cluster::new(2), Timers::default());
         watcher.begin_life(&cluster.model, S1, cluster.moment);
         cluster.moment += Duration::from_millis(300);
@@ -195,19 +194,19 @@ mod tests {
     #[test]
     fn a_server_that_hears_nobody_becomes_a_candidate_2a() {
         let end = u64::try_from((student().election_timeout().end + LATE).as_millis()).unwrap();
-        let rule = |shown: &[View], millis| judged(shown, None, millis).and_then(|broken| broken.rule);
+        let rule = |shown: &[View], millis| judged(shown, None, millis).and_then(rule_id);
         let (leads, follows) = (view(S1, 2, &[]).leads(), view(S1, 3, &[]));
         assert_eq!(rule(&[view(S1, 1, &[])], end - 302), None);
         assert_eq!(rule(&[view(S1, 1, &[])], end), Some("Followers.2"), "it has only started");
         assert_eq!(rule(std::slice::from_ref(&leads), 9000), None, "it leads");
         assert_eq!(rule(&[leads.clone(), follows.clone()], end - 1), None);
         let broken = judged(&[leads, follows], None, end + 1).expect("its timer is off");
-        assert_eq!(broken.rule, Some("Followers.2"));
-        assert!(broken.message.contains("since it stepped down at "), "{}", broken.message);
+        assert_eq!(broken.rule, Some(Rule::Followers2));
+        assert!(broken.message().contains("since it stepped down at "), "{}", broken.message());
         assert!(
-            broken.message.ends_with(" ms)"),
+            broken.message().ends_with(" ms)"),
             "nothing is known of a timer that was never shown: {}",
-            broken.message
+            broken.message()
         );
         assert_eq!(rule(&[campaigns(2)], end - 1), None);
         assert_eq!(rule(&[campaigns(2)], end + 1), Some("Candidates.4"));
@@ -222,7 +221,7 @@ mod tests {
         let (heartbeat, asks) = (append(1, S0, id(0, 0), &[]), request_vote(1, S0, id(0, 0)));
         let (rejected, granted) = (RequestVoteReply { term: 1, granted: false }, vote(1));
         let (rejects, in_another) = (no(1), no(2));
-        let rule = |last, millis| judged(&[view(S1, 1, &[])], Some(last), millis).and_then(|broken| broken.rule);
+        let rule = |last, millis| judged(&[view(S1, 1, &[])], Some(last), millis).and_then(rule_id);
         for answered in [RaftMessage::Appended(&rejects), RaftMessage::Vote(&granted)] {
             let asked = if let RaftMessage::Vote(_) = answered {
                 RaftMessage::RequestVote(&asks)

@@ -312,14 +312,12 @@ fn forgotten(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
     use crate::watch::test_fixtures::{
-        Cluster, S0, S1, ViewExt, append, id, install, installed, request_vote, view, vote, yes,
+        Cluster, S0, S1, ViewExt, append, id, install, installed, request_vote, rule_id, view, vote, yes,
     };
-    use testbed::check::Violation;
 
-    fn rule(judged: Result<(), Violation>) -> Option<&'static str> {
-        judged.err().and_then(|broken| broken.rule)
+    fn rule(judged: Result<(), Finding>) -> Option<&'static str> {
+        judged.err().and_then(rule_id)
     }
 
     /// Returns the rule that is broken, if any, when S1 receives the request `asked`, publishes the state `after`, and

@@ -134,8 +134,8 @@ fn offered_to(server: &Server) -> impl Iterator<Item = EntryId> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::watch::RaftMessage;
     use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, view};
-    use crate::watch::{RaftMessage, Watcher};
 
     /// Returns the finding's message, if any, after S1 publishes the states `before`, receives entries with the terms
     /// `open` after index 2, and restarts in the state `after`.
@@ -151,7 +151,7 @@ mod tests {
             watcher.begin_life(&cluster.model, S1, cluster.moment);
             cluster.model.begin_life(S1);
         }
-        watcher.begins(&cluster.model, after, cluster.moment).err().map(|finding| finding.message)
+        watcher.begins(&cluster.model, after, cluster.moment).err().map(|finding| finding.message())
     }
 
     #[test]

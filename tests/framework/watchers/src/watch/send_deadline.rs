@@ -259,9 +259,7 @@ impl SendDeadline {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
-    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, installed, no, view, yes};
-    use testbed::check::Violation;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, installed, no, rule_id, view, yes};
 
     /// A step in a test scenario, in which S0 is the leader of term 3 among three servers.
     enum Event {
@@ -279,8 +277,9 @@ mod tests {
         Crashes,
     }
     use Event::{Answered, Crashes, Follows, Has, Installed, Rejected, Sends};
+    use testbed::check::Rule;
 
-    fn judged(events: &[(u64, Event)], until: u64) -> Option<Violation> {
+    fn judged(events: &[(u64, Event)], until: u64) -> Option<Finding> {
         let mut cluster = Cluster::new(3);
         cluster.model.allow(Duration::from_millis(10) / THREADS_IN_A_ROW);
         let mut watcher = SendDeadline::default();
@@ -334,8 +333,8 @@ mod tests {
     #[test]
     fn a_new_leader_sends_heartbeats_immediately_2a() {
         let broken = judged(&[(1, Sends(S1, 0))], 100).expect("S2 was sent nothing");
-        assert_eq!(broken.rule, Some("Leaders.1"));
-        assert!(broken.message.contains("it had sent no AppendEntries to S2"), "{}", broken.message);
+        assert_eq!(broken.rule, Some(Rule::Leaders1));
+        assert!(broken.message().contains("it had sent no AppendEntries to S2"), "{}", broken.message());
         assert_eq!(judged(&[(1, Sends(S1, 0))], 50), None, "it may be about to send it");
         assert_eq!(judged(&[(1, Sends(S1, 0)), (30, Sends(S2, 0))], 1000), None);
         assert!(judged(&[(1, Sends(S1, 0)), (90, Sends(S2, 0))], 1000).is_some(), "that was the next heartbeat");
@@ -351,8 +350,8 @@ mod tests {
             judged(&first.into_iter().chain(rest).collect::<Vec<_>>(), until)
         };
         let broken = starts(vec![(101, Sends(S1, 1))], 200).expect("S2 was sent nothing");
-        assert_eq!(broken.rule, Some("Economy"));
-        assert!(broken.message.contains("it had sent nothing to S2"), "{}", broken.message);
+        assert_eq!(broken.rule, Some(Rule::Economy));
+        assert!(broken.message().contains("it had sent nothing to S2"), "{}", broken.message());
         assert_eq!(
             starts(vec![(101, Sends(S1, 1)), (140, Sends(S2, 0))], 1000),
             None,
@@ -371,7 +370,7 @@ mod tests {
             judged(&Vec::from_iter(begin.into_iter().chain(asks).chain(rejections).chain(command)), 200)
         };
         assert!(
-            rejects(1).is_some_and(|violation| violation.message.contains("retry with an earlier entry immediately"))
+            rejects(1).is_some_and(|violation| violation.message().contains("retry with an earlier entry immediately"))
         );
         assert_eq!(rejects(2), None);
     }
@@ -388,7 +387,7 @@ mod tests {
         };
         assert_eq!(starts(260), None);
         let broken = starts(290).expect("it had a pause");
-        assert!(broken.message.contains("S0 appended entry 1 at 0.10"), "{}", broken.message);
+        assert!(broken.message().contains("S0 appended entry 1 at 0.10"), "{}", broken.message());
     }
 
     #[test]
@@ -398,15 +397,15 @@ mod tests {
             judged(&first.into_iter().chain([(100, Rejected(S2))]).chain(rest).collect::<Vec<_>>(), 190)
         };
         let broken = rejects(vec![]).expect("S2 is sent nothing");
-        assert_eq!(broken.rule, Some("Economy"));
-        assert!(broken.message.starts_with("S2 rejected an AppendEntries from S0 at 0.10"), "{}", broken.message);
+        assert_eq!(broken.rule, Some(Rule::Economy));
+        assert!(broken.message().starts_with("S2 rejected an AppendEntries from S0 at 0.10"), "{}", broken.message());
         assert_eq!(rejects(vec![(130, Sends(S2, 0))]), None);
         // S2 receives and installs a snapshot after the rejection, so the report must not blame a late retry.
         let snapshot = [(1, Sends(S1, 0)), (1, Sends(S2, 0)), (2, Answered(S1)), (2, Rejected(S2)), (3, Sends(S2, 0))];
         let entry = [(99, Has(1)), (100, Sends(S1, 1)), (100, Installed(S2))];
         let events: Vec<_> = snapshot.into_iter().chain(entry).collect();
         let broken = judged(&events, 190).expect("S2 is sent no entry");
-        assert!(broken.message.starts_with("S0 appended entry 1 at"), "{}", broken.message);
+        assert!(broken.message().starts_with("S0 appended entry 1 at"), "{}", broken.message());
     }
 
     /// A leader that awaits a peer's reply may hold back new commands until its next request to that peer.
@@ -417,12 +416,12 @@ mod tests {
         let late = events().into_iter().chain([(60, Answered(S2))]);
         assert_eq!(judged(&late.collect::<Vec<_>>(), 100), None, "S2 has only just answered");
         let answered: Vec<_> = events().into_iter().take(3).chain([(2, Answered(S2)), (100, Has(1))]).collect();
-        assert_eq!(judged(&answered, 1000).and_then(|broken| broken.rule), Some("Economy"));
+        assert_eq!(judged(&answered, 1000).and_then(rule_id), Some("Economy"));
     }
 
     /// Returns the finding, if any, when S0 has an unanswered call to S2 from term 2, wins term 3, and sends its first
     /// heartbeat to S1 immediately but to S2 only after `millis` ms.
-    fn first_heartbeat_after(millis: u64, slack_ms: u64) -> Option<Violation> {
+    fn first_heartbeat_after(millis: u64, slack_ms: u64) -> Option<Finding> {
         let mut cluster = Cluster::new(3);
         cluster.model.allow(Duration::from_millis(slack_ms));
         let mut watcher = SendDeadline::default();
@@ -446,6 +445,6 @@ mod tests {
     #[test]
     fn an_open_call_that_the_leader_does_not_wait_for_is_not_suspected_2a() {
         let late = first_heartbeat_after(90, 0).expect("nothing has delayed its threads");
-        assert!(!late.message.contains("had no reply"), "{}", late.message);
+        assert!(!late.message().contains("had no reply"), "{}", late.message());
     }
 }

@@ -255,7 +255,8 @@ fn show_both(one: &Bytes, other: &Bytes) -> [String; 2] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use testbed::check::{Harm, Violation};
+    use testbed::check::Harm;
+    use testbed::check::Rule;
 
     const A: ServerId = ServerId(0);
     const B: ServerId = ServerId(1);
@@ -275,40 +276,40 @@ mod tests {
     fn applied() -> Applies {
         let mut applies = Applies::new(2);
         for (index, text) in [(1, "x"), (2, "y")] {
-            applies.command(Duration::from_millis(100 * index), A, index, &command(text)).unwrap();
+            applies.receive(Duration::from_millis(100 * index), A, index, &command(text)).unwrap();
         }
         applies
     }
 
-    fn rule(result: Result<(), Violation>) -> Option<&'static str> {
-        result.err().and_then(|broken| broken.rule)
+    fn rule(result: Result<(), Finding>) -> Option<&'static str> {
+        result.err().and_then(rule_id)
     }
 
     #[test]
     fn every_server_applies_the_same_commands_2b() {
         let mut applies = applied();
         assert_eq!(applies.at(1), (1, Some(&command("x"))));
-        applies.command(Duration::ZERO, B, 1, &command("x")).unwrap();
+        applies.receive(Duration::ZERO, B, 1, &command("x")).unwrap();
         assert_eq!((applies.at(1).0, applies.at(2).0, applies.at(3)), (2, 1, (0, None)));
         // After a restart, the service receives all commands again.
         applies.begin_life(A);
         assert_eq!(applies.at(2), (0, None));
-        applies.command(Duration::ZERO, A, 1, &command("x")).unwrap();
+        applies.receive(Duration::ZERO, A, 1, &command("x")).unwrap();
     }
 
     #[test]
     fn two_commands_at_one_index_are_reported_2b() {
         let mut applies = applied();
-        let broken = applies.command(Duration::from_millis(250), B, 1, &command("z")).unwrap_err();
-        assert_eq!(broken.rule, Some("Figure3.StateMachineSafety"));
+        let broken = applies.receive(Duration::from_millis(250), B, 1, &command("z")).unwrap_err();
+        assert_eq!(broken.rule, Some(Rule::StateMachineSafety));
         let expected = "two different commands at index 1: S0 applied `x` at 0.100s, but S1 applied `z` at 0.250s";
-        assert_eq!(broken.message, expected);
+        assert_eq!(broken.message(), expected);
     }
 
     #[test]
     fn a_gap_or_a_repetition_is_reported_2b() {
         for index in [1, 2, 4] {
-            let broken = rule(applied().command(Duration::ZERO, A, index, &command("y")));
+            let broken = rule(applied().receive(Duration::ZERO, A, index, &command("y")));
             assert_eq!(broken, Some("ApplyOrder"), "index {index}");
         }
     }
@@ -318,7 +319,7 @@ mod tests {
         let message = |offered: &[Index]| {
             let mut applies = Applies::new(2);
             offered.iter().for_each(|index| applies.offer(*index));
-            applies.command(Duration::ZERO, A, 2, &command("x")).unwrap_err().message
+            applies.receive(Duration::ZERO, A, 2, &command("x")).unwrap_err().message()
         };
         assert_eq!(message(&[1, 2]), "S0 applied index 2 at 0.000s, but index 1 was next");
         assert!(message(&[2]).contains("returned index 1\nguess: a new leader appends a no-op"));
@@ -341,7 +342,7 @@ mod tests {
         let snapshot = applied().write_snapshot(A);
         let take = |index, data: &[u8]| {
             let mut applies = applied();
-            let judged = rule(applies.snapshot(Duration::ZERO, B, index, data));
+            let judged = rule(applies.install(Duration::ZERO, B, index, data));
             (judged, applies.last(B))
         };
         assert_eq!(take(2, &snapshot), (None, 2));
@@ -352,14 +353,14 @@ mod tests {
         let longer = labrpc::encode(&(3u64, vec![command("x"), command("y"), command("z")]));
         assert_eq!(take(3, &longer), (Some("SnapshotMatches"), 0), "nobody has applied index 3");
         let mut applies = applied();
-        assert_eq!(rule(applies.snapshot(Duration::ZERO, A, 2, &snapshot)), Some("ApplyOrder"), "it has applied that");
+        assert_eq!(rule(applies.install(Duration::ZERO, A, 2, &snapshot)), Some("ApplyOrder"), "it has applied that");
     }
 
     #[test]
     fn a_lagging_servers_snapshot_contains_only_what_it_applied_2d() {
         let mut applies = applied();
         assert_eq!(applies.write_snapshot(B), labrpc::encode(&(0u64, Vec::<Bytes>::new())));
-        applies.command(Duration::ZERO, B, 1, &command("x")).unwrap();
+        applies.receive(Duration::ZERO, B, 1, &command("x")).unwrap();
         assert_eq!(applies.write_snapshot(B), labrpc::encode(&(1u64, vec![command("x")])));
     }
 

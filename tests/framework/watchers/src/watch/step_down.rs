@@ -158,8 +158,8 @@ mod tests {
     use raft_interface::{RequestVoteReply, View};
 
     use super::*;
-    use crate::watch::Watcher;
-    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, view};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, no, request_vote, rule_id, view};
+    use testbed::check::Rule;
 
     fn campaigns(term: Term) -> View {
         View { role: RoleName::Candidate, ..view(S0, term, &[]) }
@@ -183,8 +183,8 @@ mod tests {
         watcher.hear(&cluster.model, &cluster.message_event(call, S1, S0, false, answer)).unwrap();
         cluster.publish(&last);
         let broken = watcher.check_due(&cluster.model, cluster.moment + Duration::from_millis(millis)).err()?;
-        assert_eq!(broken.rule, Some("AllServers.2"));
-        Some(broken.message)
+        assert_eq!(broken.rule, Some(Rule::AllServers2));
+        Some(broken.message())
     }
 
     #[test]
@@ -249,13 +249,9 @@ mod tests {
             watcher.check_due(&cluster.model, cluster.moment + Duration::from_secs(1)).err()
         };
         let keeps = judged(&campaigns(4), false).expect("it is a candidate still");
-        assert_eq!(keeps.rule, Some("AllServers.2"));
-        assert!(keeps.message.contains("neither voted for itself nor requested votes"), "{}", keeps.message);
-        assert_eq!(
-            judged(&campaigns(4), true).and_then(|broken| broken.rule),
-            Some("Candidates.1"),
-            "it is a candidate"
-        );
+        assert_eq!(keeps.rule, Some(Rule::AllServers2));
+        assert!(keeps.message().contains("neither voted for itself nor requested votes"), "{}", keeps.message());
+        assert_eq!(judged(&campaigns(4), true).and_then(rule_id), Some("Candidates.1"), "it is a candidate");
         assert_eq!(judged(&view(S0, 4, &[]), false), None, "a moment later it follows");
         assert_eq!(judged(&campaigns(4).votes_for(S0), false), None, "it has voted for itself");
     }

@@ -80,9 +80,8 @@ fn old_snapshot(server: &Server, diff: &ViewDiff, view: &View, code: Code, new: 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
     use crate::watch::message_event::RaftMessage;
-    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, install, view};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, install, rule_id, view};
 
     fn judged(asked: Option<u64>, before: &View, after: &View) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
@@ -91,7 +90,7 @@ mod tests {
             cluster.ask(S0, S1, RaftMessage::InstallSnapshot(&install(5, S0, id(1, index))));
         }
         let diff = cluster.publish(after);
-        Monotone.observe(&cluster.model, &diff, after, cluster.moment).err().and_then(|broken| broken.rule)
+        Monotone.observe(&cluster.model, &diff, after, cluster.moment).err().and_then(rule_id)
     }
 
     #[test]
@@ -131,8 +130,7 @@ mod tests {
             ];
             cluster.model.keep_handler_of(S1, handler.map(|position: usize| calls[position]));
             let diff = cluster.publish(&back);
-            let judged =
-                crate::watch::watcher::Watcher::observe(&mut Monotone, &cluster.model, &diff, &back, cluster.moment);
+            let judged = Monotone.observe(&cluster.model, &diff, &back, cluster.moment);
             let finding = judged.unwrap_err();
             assert_eq!(finding.rule_id().unwrap().as_str(), expected, "{handler:?}");
             assert_eq!(finding.class() == Class::Safety, handler == Some(1));

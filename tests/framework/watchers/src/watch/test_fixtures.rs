@@ -7,8 +7,9 @@ use raft_interface::{
     PeerProgress, RequestVoteArgs, RequestVoteReply, RoleName, ServerId, Shown, Term, View,
 };
 
-use super::{ClusterModel, MessageEvent, RaftMessage, Server, ViewDiff, Watcher};
-use testbed::check::{Finding, Rule, Violation};
+use super::watcher::Watcher;
+use super::{ClusterModel, MessageEvent, RaftMessage, Server, ViewDiff};
+use testbed::check::{Finding, Rule};
 
 pub(super) const S0: ServerId = ServerId(0);
 pub(super) const S1: ServerId = ServerId(1);
@@ -143,7 +144,7 @@ impl Cluster {
     }
 
     /// Publishes a server's state, and lets `watcher` check it.
-    pub(super) fn show(&mut self, watcher: &mut dyn Watcher, view: &View) -> Result<(), Violation> {
+    pub(super) fn show(&mut self, watcher: &mut dyn Watcher, view: &View) -> Result<(), Finding> {
         let diff = self.publish(view);
         watcher.observe(&self.model, &diff, view, self.moment)
     }
@@ -189,7 +190,7 @@ pub(super) fn message_event(from: u32, to: u32, leaves: bool, payload: RaftMessa
 }
 
 /// Lets `watcher` check one published state, with nothing else known about the server.
-pub(super) fn see(watcher: &mut dyn Watcher, moment: Duration, view: &View) -> Result<(), Violation> {
+pub(super) fn see(watcher: &mut dyn Watcher, moment: Duration, view: &View) -> Result<(), Finding> {
     watcher.observe(&ClusterModel::new(9), &ViewDiff::default(), view, moment)
 }
 

@@ -25,20 +25,7 @@ const SILENT: Duration = Duration::from_millis(250);
 /// The time after which an applied index that does not advance, or a request without a reply, counts as stalled.
 const STALLED: Duration = Duration::from_secs(1);
 
-/// An explanation of why a cluster made no progress while a test waited.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Reason {
-    /// The id of the broken rule, such as `NoLeader`, `NoProgress` or `Stuck`.
-    pub rule: &'static str,
-    /// The facts that explain the lack of progress, one per line.
-    pub text: String,
-    /// The times of the events that prove the facts in `text`.
-    pub moments: Vec<Duration>,
-    /// True if no server has done anything while the test waited.
-    pub is_idle: bool,
-}
-
-/// An explanation of why a cluster made no progress, with the servers involved. [`Reason`] is its public form.
+/// An explanation of why a cluster made no progress, with the servers involved.
 #[derive(Default, Debug)]
 pub struct Diagnosis {
     /// The broken rule, or `None` for `NoProgress`.
@@ -66,12 +53,6 @@ pub struct Diagnosis {
     pub is_committing: bool,
 }
 
-impl From<Diagnosis> for Reason {
-    fn from(Diagnosis { rule, facts, moments, is_idle, .. }: Diagnosis) -> Self {
-        Self { rule: rule.unwrap_or(Rule::NoProgress).id(), text: facts.join("\n"), moments, is_idle }
-    }
-}
-
 impl Liveness {
     /// Returns a sentence for the report if the leader has sent nothing to any server for too long (Leaders.1).
     pub fn why_silent(&self, leader: ServerId, now: Duration) -> Option<String> {
@@ -79,17 +60,13 @@ impl Liveness {
         (now >= last + SILENT).then(|| format!("it has sent no AppendEntries since {}, not even heartbeats", at(last)))
     }
 
-    /// Finds a server in `among` that claims to have applied an entry that its service never received. `received` is
-    /// the last index that each service has received.
-    pub fn skipped_entry(model: &ClusterModel, among: &[ServerId], received: &[Index]) -> Option<Reason> {
-        Self::find_skipped_entry(model, among, received).map(Reason::from)
-    }
-
     /// Returns true if a server's applied index has just risen, so that the entry may be on its way to the service.
     pub(super) fn is_applying(&self, server: ServerId, now: Duration) -> bool {
         self.indexes.get(server).is_some_and(|indexes| now < indexes.applied.1 + SILENT)
     }
 
+    /// Finds a server in `among` that claims to have applied an entry that its service never received. `received` is
+    /// the last index that each service has received.
     pub(super) fn find_skipped_entry(
         model: &ClusterModel,
         among: &[ServerId],
@@ -113,10 +90,6 @@ impl Liveness {
     }
 
     /// Explains why the servers in `among` have reached no agreement between the times `since` and `now`.
-    pub fn why(&self, model: &ClusterModel, since: Duration, now: Duration, among: &[ServerId]) -> Reason {
-        self.diagnose(model, since, now, among).into()
-    }
-
     pub(super) fn diagnose(
         &self,
         model: &ClusterModel,

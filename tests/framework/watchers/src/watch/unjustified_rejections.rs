@@ -175,11 +175,11 @@ impl Watcher for Rejections {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
     use crate::watch::test_fixtures::{
         Cluster, S0, S1, S2, ViewExt, append, id, install, no, request_vote, view, vote, yes,
     };
     use raft_interface::{RequestVoteReply, RoleName};
+    use testbed::check::Rule;
 
     /// Returns how many AppendEntries S1 has to reject before it is reported. S1 is in the state `shown`, and S0 sends
     /// the requests in term 3, with `prev` as the entry before the new ones.
@@ -193,7 +193,7 @@ mod tests {
             cluster.moment += Duration::from_millis(1);
             let rejects = cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&rejection));
             if let Err(broken) = watcher.hear(&cluster.model, &rejects) {
-                assert_eq!(broken.rule, Some("AppendEntries.2"));
+                assert_eq!(broken.rule, Some(Rule::AppendEntries2));
                 return Some(count);
             }
             cluster.model.close(&rejects);

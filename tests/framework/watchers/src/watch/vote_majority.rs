@@ -245,14 +245,13 @@ impl Quorum {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::watch::Watcher;
     use crate::watch::test_fixtures::message_event;
-    use crate::watch::test_fixtures::{self, Cluster, S0, S1, S2, ViewExt, id, request_vote, view};
+    use crate::watch::test_fixtures::{self, Cluster, S0, S1, S2, ViewExt, id, request_vote, rule_id, view};
     use raft_interface::{AppendEntriesArgs, EntryId, RequestVoteArgs, RequestVoteReply};
-    use testbed::check::Violation;
+    use testbed::check::Rule;
 
     /// Returns the watcher's verdict when S0, one of five servers, leads term 3 with the votes of `voters`.
-    fn led_with(voters: &[u32]) -> Result<(), Violation> {
+    fn led_with(voters: &[u32]) -> Result<(), Finding> {
         let (mut watcher, model) = (Quorum::default(), ClusterModel::new(5));
         let asks = RequestVoteArgs { term: 3, candidate: ServerId(0), last: EntryId::default() };
         let vote = RequestVoteReply { term: 3, granted: true };
@@ -313,7 +312,7 @@ mod tests {
             [(S0, "only 1 of 3 votes, including its own"), (S1, "only 1 of 3 votes, even if its own is counted")]
         {
             let leads = view(S0, 3, &[]).leads().votes_for(vote);
-            let message = Cluster::new(3).show(&mut Quorum::default(), &leads).unwrap_err().message;
+            let message = Cluster::new(3).show(&mut Quorum::default(), &leads).unwrap_err().message();
             assert!(message.ends_with(count), "{message}");
         }
     }
@@ -360,7 +359,7 @@ mod tests {
                     .unwrap();
             }
             let leads = view(S0, 3, &[]).leads();
-            assert_eq!(cluster.show(&mut watcher, &leads).err().and_then(|broken| broken.rule), rule);
+            assert_eq!(cluster.show(&mut watcher, &leads).err().and_then(rule_id), rule);
             cluster.show(&mut watcher, &leads).unwrap(); // Each leader is judged once.
         }
     }
@@ -371,10 +370,10 @@ mod tests {
         led_with(&[1, 2, 3, 4]).unwrap();
         for voters in [&[][..], &[1], &[1, 1, 1]] {
             let broken = led_with(voters).unwrap_err();
-            assert_eq!(broken.rule, Some("Candidates.2"), "{voters:?}");
+            assert_eq!(broken.rule, Some(Rule::Candidates2), "{voters:?}");
         }
         let expected = "S0 acted as the leader of term 3 at 0.000s, but it had only 2 of 5 votes, including its own";
-        assert_eq!(led_with(&[1]).unwrap_err().message, expected);
+        assert_eq!(led_with(&[1]).unwrap_err().message(), expected);
     }
 
     #[test]
@@ -403,7 +402,7 @@ mod tests {
 
     /// Returns the finding when S0, one of five servers, becomes the leader of term 3 after `votes` reach it 10 ms
     /// apart. Each vote is given as the voter and the request's term. All replies carry term 2.
-    fn win_after(votes: &[(ServerId, Term)]) -> Violation {
+    fn win_after(votes: &[(ServerId, Term)]) -> Finding {
         let (mut cluster, mut watcher) = (Cluster::new(5), Quorum::default());
         (cluster.model, cluster.moment) = (ClusterModel::new(5), Duration::ZERO);
         let asks = request_vote(3, S0, id(0, 0));
@@ -424,16 +423,20 @@ mod tests {
     #[test]
     fn a_vote_belongs_to_the_term_of_its_request_2a() {
         let broken = win_after(&[(S1, 3)]);
-        assert!(broken.rule == Some("Candidates.2") && broken.message.contains("only 2 of 5"), "{}", broken.message);
+        assert!(
+            broken.rule == Some(Rule::Candidates2) && broken.message().contains("only 2 of 5"),
+            "{}",
+            broken.message()
+        );
     }
 
     #[test]
     fn a_stale_vote_is_suspected_only_if_it_was_the_last_before_the_win_2a() {
         let stale_last = win_after(&[(S1, 3), (S2, 2)]);
-        assert!(stale_last.message.contains("guess"), "{}", stale_last.message);
+        assert!(stale_last.message().contains("guess"), "{}", stale_last.message());
         let valid_last = win_after(&[(S2, 2), (S1, 3)]);
         let fact = "including its own; S2's vote for term 2 arrived at 0.010s";
-        assert!(valid_last.message.ends_with(fact), "{}", valid_last.message);
+        assert!(valid_last.message().ends_with(fact), "{}", valid_last.message());
         assert!(valid_last.moments.contains(&Duration::from_millis(10)));
     }
 }

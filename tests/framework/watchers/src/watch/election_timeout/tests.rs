@@ -1,10 +1,8 @@
 //! Tests when an election counts as too early or too late.
 
 use super::*;
-use crate::watch::Watcher;
 use crate::watch::test_fixtures::{message_event, view_of};
 use raft_interface::{AppendEntriesReply, EntryId, RequestVoteArgs, RequestVoteReply};
-use testbed::check::Violation;
 
 /// One action of server S0 in a test script. The first field, if any, is its time in milliseconds.
 #[derive(Clone, Copy)]
@@ -38,12 +36,13 @@ enum Event {
     Asked(u64, Term, bool),
 }
 use Event::{Answer, Asked, Begins, Heard, Keeps, Leads, Moves, Other, Restarts, Shows, Starts, Votes, Waits};
+use testbed::check::Rule;
 
 fn state(watcher: &mut ElectionTimeout) -> &mut ServerState {
     watcher.servers.or_default(ServerId(0))
 }
 
-fn judged(steps: &[Event]) -> Result<(), Violation> {
+fn judged(steps: &[Event]) -> Result<(), Finding> {
     let (mut watcher, model) = (ElectionTimeout::default(), ClusterModel::new(3));
     for (call, step) in (1..).zip(steps) {
         let at = |millis, event| MessageEvent { at: Duration::from_millis(millis), call, ..event };
@@ -149,14 +148,14 @@ fn a_repeated_vote_may_restart_the_timer_or_not_2a() {
     judged(&[Starts(0), Restarts(100, 1, 2), Asked(200, 2, true), Begins(360, 3)]).expect_err("it is a new vote");
     let too_early = "too early, 200 ms after it granted a vote";
     let broken = judged(&[Starts(0), Asked(200, 1, true), Asked(400, 2, true), Begins(600, 3)]).expect_err(too_early);
-    assert!(broken.message.contains(too_early), "{}", broken.message);
+    assert!(broken.message().contains(too_early), "{}", broken.message());
 }
 
 #[test]
 fn an_early_election_is_reported_with_the_time_since_the_last_heartbeat_2a() {
     let steps = [Starts(0), Heard(197, 1, 1), Heard(297, 1, 1), Begins(300, 2)];
     let broken = judged(&steps).expect_err("it has just heard from its leader");
-    assert!(broken.message.contains("too early, 3 ms after it heard from its leader"), "{}", broken.message);
+    assert!(broken.message().contains("too early, 3 ms after it heard from its leader"), "{}", broken.message());
 }
 
 #[test]
@@ -186,7 +185,7 @@ fn a_candidacy_without_messages_restarts_the_timer_2a() {
         (&[Starts(0), Shows(300, 0, false), Answer(300, 7), Begins(750, 8)], "too late, 750 ms after it started"),
     ] {
         let broken = judged(steps).expect_err(why);
-        assert!(broken.message.contains(why), "{}", broken.message);
+        assert!(broken.message().contains(why), "{}", broken.message());
     }
 }
 
@@ -195,12 +194,12 @@ fn a_candidacy_without_messages_restarts_the_timer_2a() {
 fn a_timer_that_is_set_for_no_reason_is_reported_2a() {
     let steps = [Starts(0), Waits(0), Heard(100, 1, 1), Waits(100), Begins(700, 2)];
     let broken = judged(&steps).expect_err("600 ms are too many");
-    assert!(broken.message.ends_with("250 to 500 ms)"), "{}", broken.message);
+    assert!(broken.message().ends_with("250 to 500 ms)"), "{}", broken.message());
     assert_eq!(broken.moments, []);
     let steps = [Starts(0), Waits(0), Heard(100, 1, 1), Waits(100), Waits(300), Begins(700, 2)];
     let broken = judged(&steps).expect_err("600 ms are too many");
     let again = "250 to 500 ms); it reset its timer at 0.300s without a valid reason";
-    assert!(broken.message.ends_with(again), "{}", broken.message);
+    assert!(broken.message().ends_with(again), "{}", broken.message());
     assert_eq!(broken.moments, [Duration::from_millis(300)]);
 }
 
@@ -215,7 +214,7 @@ fn a_reset_after_the_candidacy_is_not_blamed_for_its_delay_2a() {
 fn a_candidate_that_moves_its_timer_is_reported_2a() {
     let steps = [Starts(0), Waits(0), Shows(300, 1, true), Begins(300, 1), Moves(500, 1), Begins(900, 2)];
     let broken = judged(&steps).expect_err("600 ms are too many");
-    assert!(broken.message.ends_with("it reset its timer at 0.500s without a valid reason"), "{}", broken.message);
+    assert!(broken.message().ends_with("it reset its timer at 0.500s without a valid reason"), "{}", broken.message());
 }
 
 #[test]
@@ -233,8 +232,8 @@ fn an_election_too_early_or_too_late_is_reported_with_the_reason_2a() {
     ];
     for (steps, why) in rows {
         let broken = judged(steps).expect_err(why);
-        assert_eq!(broken.rule, Some("Followers.2"));
-        assert!(broken.message.contains(why), "{}", broken.message);
+        assert_eq!(broken.rule, Some(Rule::Followers2));
+        assert!(broken.message().contains(why), "{}", broken.message());
     }
 }
 
@@ -242,7 +241,7 @@ fn an_election_too_early_or_too_late_is_reported_with_the_reason_2a() {
 fn a_late_election_names_the_rejected_leader_only_if_the_time_fits_2a() {
     let message = |rejected| {
         let steps = [Starts(0), Shows(0, 0, false), Heard(rejected, 1, 2), Begins(700, 3)];
-        judged(&steps).expect_err("700 ms are too many").message
+        judged(&steps).expect_err("700 ms are too many").message()
     };
     assert!(message(400).contains("it rejected a leader from an earlier term at 0.400s"), "{}", message(400));
     assert!(!message(600).contains("rejected"), "{}", message(600));
@@ -252,7 +251,7 @@ fn a_late_election_names_the_rejected_leader_only_if_the_time_fits_2a() {
 fn a_late_election_names_all_events_that_fit_or_none_2a() {
     let message = |others: &[Event]| {
         let steps = [&[Starts(0), Heard(50, 2, 2), Heard(300, 1, 2)], others, &[Begins(750, 3)]].concat();
-        judged(&steps).expect_err("700 ms are too many").message
+        judged(&steps).expect_err("700 ms are too many").message()
     };
     let all = message(&[Other(350, 2), Answer(400, 2), Other(600, 2)]);
     let fitting = "when it rejected a leader from an earlier term at 0.300s, or denied a vote at 0.350s, or \
@@ -265,7 +264,7 @@ fn a_late_election_names_all_events_that_fit_or_none_2a() {
 #[test]
 fn an_event_more_than_a_timeout_before_a_late_election_is_not_suspected_2a() {
     let steps = [Starts(0), Heard(50, 2, 2), Heard(300, 1, 2), Begins(2000, 3)];
-    let message = judged(&steps).expect_err("1950 ms are too many").message;
+    let message = judged(&steps).expect_err("1950 ms are too many").message();
     assert!(!message.contains("guess"), "{message}");
 }
 

@@ -48,8 +48,8 @@ impl Run {
     }
 
     fn why(&self) -> (&'static str, String) {
-        let reason = self.liveness.why(&self.cluster.model, Duration::ZERO, self.cluster.moment, &ALL);
-        (reason.rule, reason.text)
+        let reason = self.liveness.diagnose(&self.cluster.model, Duration::ZERO, self.cluster.moment, &ALL);
+        (reason.rule.unwrap_or(Rule::NoProgress).id(), reason.facts.join("\n"))
     }
 
     #[track_caller]
@@ -70,8 +70,11 @@ fn candidates_are_counted_2a() {
         "S1 requested votes in term 1: it received no votes, and no server refused",
     );
     run.expect_reason("NoLeader", &[count, last, "S0 and S1 both requested votes every 100 ms"]);
-    let reason = run.liveness.why(&run.cluster.model, run.cluster.moment, run.cluster.moment, &ALL);
-    assert_eq!((reason.text.as_str(), reason.is_idle), ("no server has started an election since 0.303s", true));
+    let reason = run.liveness.diagnose(&run.cluster.model, run.cluster.moment, run.cluster.moment, &ALL);
+    assert_eq!(
+        (reason.facts.concat().as_str(), reason.is_idle),
+        ("no server has started an election since 0.303s", true)
+    );
 }
 
 /// Shows that the diagnosis names a follower whose election timer is off, or has expired without effect.
@@ -291,11 +294,11 @@ fn a_silent_leader_is_reported_2a() {
 fn an_applied_entry_that_the_service_did_not_receive_is_reported_2b() {
     let mut run = Run::new();
     run.shows(&view(S1, 1, &[1, 1]).commits(2).applied(2));
-    let reason = |received: &[Index]| Liveness::skipped_entry(&run.cluster.model, &[S0, S1], received);
-    assert_eq!(reason(&[0, 2, 0]), None);
+    let reason = |received: &[Index]| Liveness::find_skipped_entry(&run.cluster.model, &[S0, S1], received);
+    assert!(reason(&[0, 2, 0]).is_none());
     let reason = reason(&[0, 1, 0]).expect("index 2 was skipped");
-    assert_eq!(reason.rule, "AllServers.1");
-    assert!(reason.text.ends_with("up to index 2, but its service received nothing after index 1"), "{}", reason.text);
+    assert_eq!(reason.rule, Some(Rule::AllServers1));
+    assert!(reason.facts[0].ends_with("up to index 2, but its service received nothing after index 1"), "{reason:?}");
 }
 
 #[test]
@@ -305,7 +308,8 @@ fn elections_of_other_servers_do_not_hide_a_candidacy_2a() {
     (1..=8).for_each(|term| run.campaigns(S1, term));
     run.campaigns(S0, 20);
     assert!(run.why().1.starts_with("servers started 9 elections, in terms 1 to 20"), "{}", run.why().1);
-    let of_one = run.liveness.why(&run.cluster.model, Duration::ZERO, run.cluster.moment, &[S0, S2]).text;
+    let of_one =
+        run.liveness.diagnose(&run.cluster.model, Duration::ZERO, run.cluster.moment, &[S0, S2]).facts.join("\n");
     assert!(of_one.starts_with("S0 started only one election, in term 20"), "{of_one}");
 }
 
@@ -321,7 +325,8 @@ fn a_leader_outside_the_awaited_servers_is_not_denied_2b() {
     let mut run = Run::new();
     run.says(1, S0, S1, true, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[])));
     run.shows(&view(S2, 2, &[]).leads());
-    let text = run.liveness.why(&run.cluster.model, Duration::ZERO, run.cluster.moment, &[S0, S1]).text;
+    let text =
+        run.liveness.diagnose(&run.cluster.model, Duration::ZERO, run.cluster.moment, &[S0, S1]).facts.join("\n");
     assert!(text.ends_with("for term 1"), "{text}");
 }
 
