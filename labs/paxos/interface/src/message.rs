@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::interface::Versioned;
+use super::interface::Versioned;
 
 /// The RPC method for phase 1. Its request is a [`Prepare`], and its reply is a [`PrepareReply`].
 pub const PREPARE: &str = "Prepare";

@@ -14,6 +14,7 @@ mod crate_graph;
 mod debug_assertions;
 mod debug_command;
 mod dependencies;
+mod documented_names;
 mod entry_lives;
 mod file_sizes;
 mod first_reading;
