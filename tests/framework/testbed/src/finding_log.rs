@@ -8,7 +8,7 @@ use labsim::watch::Hazard;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::check::{Class, Code, CodeDefinition, Finding, Harm, Kind, Violation};
+use crate::check::{Class, Code, CodeDefinition, Finding, Harm, Kind};
 use crate::events;
 
 /// The maximum number of distinct warnings kept per run. The first warning of each code is kept even beyond this limit.
@@ -234,11 +234,10 @@ pub fn end_run(finding: Finding) {
 /// Ends the run with a finding, but unlike [`end_run`] writes no event to the event log. labsim gets `message` in place
 /// of the finding's text.
 pub(crate) fn end_run_quietly(finding: Finding, message: &str) {
-    let broken = Violation::from(&finding);
     if let Some(log) = FindingLog::installed().filter(|_| !labsim::record::is_dying()) {
-        log.entries.lock().fatal.get_or_insert(finding);
+        log.entries.lock().fatal.get_or_insert_with(|| finding.clone());
     }
-    labsim::fail(message, broken);
+    labsim::fail(message, finding);
 }
 
 #[cfg(test)]

@@ -1,35 +1,12 @@
 //! Preserves the API of earlier releases for programs that still use it. This API explains a run given a [`Violation`],
 //! and exposes the server states from `events/state_replay.rs` as plain numbers.
 
-use labsim::record::{Event, Record};
+use labsim::record::Event;
 use raft_interface::{EntryId, PeerProgress, ServerId};
 
-use crate::Story;
-use crate::events::descriptions::{role_name, seconds};
-use crate::events::{ClusterState, ServerState, TypedEvent, finding_of, node_of, role_of, server_id};
-use grading::check::Violation;
+use crate::events::descriptions::role_name;
+use crate::events::{ClusterState, ServerState, TypedEvent, node_of, role_of, server_id};
 use grading::model::{Log, item_after};
-
-#[doc(hidden)]
-impl Story {
-    /// Builds the explanation of a failed run, and also fills in the deprecated fields.
-    #[deprecated(note = "use `Story::of`")]
-    #[allow(deprecated, reason = "its callers read those fields")]
-    pub fn tell(record: &Record, servers: usize, violation: &Violation) -> Self {
-        let story = Self::of(record, servers, Some(violation));
-        Self {
-            heading: story.headline.clone(),
-            events: story.steps.iter().map(|step| format!("{} {}", seconds(step.at), step.text)).collect(),
-            count: record.events.last().map_or(0, |event| event.number),
-            ..story
-        }
-    }
-
-    /// Builds the explanation of a recorded run up to a violation, or lists its highlights if it passed.
-    pub fn of(record: &Record, servers: usize, violation: Option<&Violation>) -> Self {
-        Self::of_finding(record, servers, violation.map(|violation| finding_of(record, violation)).as_ref())
-    }
-}
 
 /// The state of a cluster, rebuilt by replaying recorded events one at a time.
 #[derive(Clone, PartialEq, Debug)]

@@ -48,18 +48,6 @@ pub struct Story {
     /// run has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub neighbour: Option<Step>,
-    /// A deprecated copy of the headline. Only `tell` fills in this field, `events` and `count`.
-    #[deprecated(note = "use `headline`")]
-    #[serde(skip)]
-    pub heading: String,
-    /// A deprecated copy of the steps, as one line of text each.
-    #[deprecated(note = "use `steps`")]
-    #[serde(skip)]
-    pub events: Vec<String>,
-    /// The number of events of the run.
-    #[deprecated(note = "use the record")]
-    #[serde(skip)]
-    pub count: u64,
 }
 
 /// The order in which a thread takes two locks.

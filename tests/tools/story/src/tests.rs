@@ -251,7 +251,7 @@ fn a_passing_run_is_summarized_by_its_highlights() {
     written.add(1, "truncate", 0, &[("from", 4_u64.into()), ("to", 5_u64.into())]);
     written.add(2, "crash", 0, &[]);
     assert_eq!(
-        texts(&Story::of(&written.record(), 3, None)),
+        texts(&Story::of_finding(&written.record(), 3, None)),
         [
             "S0 and S1 split the vote in term 1",
             "S0 leads term 2",
@@ -259,13 +259,6 @@ fn a_passing_run_is_summarized_by_its_highlights() {
             "S2 crashes",
         ]
     );
-}
-
-#[test]
-#[allow(deprecated, reason = "programs use these names")]
-fn a_story_has_its_deprecated_fields() {
-    let story = Story::tell(&begun().record(), 3, &Violation::new(Kind::Safety, "Figure4", "the message"));
-    assert_eq!((story.events, story.count), (vec!["0.003 The message".to_owned()], 3));
 }
 
 #[test]
@@ -280,12 +273,11 @@ fn a_finding_and_a_warning_are_read_back_and_each_has_its_own_story() {
         grading::events::finding(&both.1);
     });
     let (mut header, mut file) = (Header { version: events::VERSION, servers: 3, ..Header::default() }, Vec::new());
-    header.take(&outcome.record, Some(&Violation::from(&fatal)));
+    header.take(&outcome.record, Some(&fatal));
     write_ndjson(&header, &outcome.record, &mut file).unwrap();
     let read = read_ndjson(&file[..]).unwrap();
     assert_eq!((read.finding(), read.warnings()), (Some(fatal.clone()), vec![warning.clone()]));
     let story = |finding| Story::of_finding(&read.record, 3, Some(finding));
-    assert_eq!(Story::of(&read.record, 3, read.broken().as_ref()), story(&fatal));
     let last_kind = |finding| read.record.event(story(finding).steps.last().unwrap().event).unwrap().kind;
     assert_eq!([last_kind(&warning), last_kind(&fatal)], ["warning", "violation"]);
 

@@ -212,7 +212,7 @@ mod tests {
     use labsim::{Config, simulate};
 
     use super::*;
-    use crate::check::Violation;
+    use crate::check::Finding;
     use crate::harness::stub_server::StubServer;
     use crate::harness::{Lab, RunArtifacts, Setup};
 
@@ -227,7 +227,7 @@ mod tests {
                     None => lab.one("a", 3, Retry::Yes),
                 };
             });
-            Violation::from_failure(&outcome.result.unwrap_err()).message
+            Finding::from_failure(&outcome.result.unwrap_err()).message()
         };
         assert!(
             waits(None).starts_with("3 servers should have applied `a` in 10.0 s, but none did"),

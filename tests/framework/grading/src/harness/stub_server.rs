@@ -6,7 +6,7 @@ use labsim::{Config, simulate};
 use raft_interface::{Bytes, EntryId, Index, StartError, Term};
 
 use super::{Lab, RunArtifacts, Setup};
-use crate::check::Violation;
+use crate::check::Finding;
 use crate::student::Server;
 
 /// A server whose answers depend only on the simulated time, which its functions receive in milliseconds.
@@ -26,7 +26,7 @@ impl StubServer {
             lab.shared.servers.lock()[0] = Some(Arc::new(self));
             test(&lab);
         });
-        Violation::from_failure(&outcome.result.expect_err("the test fails")).message
+        Finding::from_failure(&outcome.result.expect_err("the test fails")).message()
     }
 }
 

@@ -11,7 +11,7 @@ use labsim::watch::{Hazard, HazardKind};
 use labsim::{Failure, FailureKind};
 use serde::{Deserialize, Serialize};
 
-use super::{Class, Code, CodeDefinition, Kind, LastAct, Rule, RuleId, Violation, WrongFact};
+use super::{Class, Code, CodeDefinition, Kind, LastAct, Rule, RuleId, WrongFact};
 use crate::topology::Topology;
 
 /// A violation of a rule, a missed goal or a warning.
@@ -177,7 +177,7 @@ impl Finding {
         Self { subject, quoted: Some(message), ..Self::new(code) }
     }
 
-    /// Creates a finding from a failure that labsim detected, or that was raised with a [`Violation`].
+    /// Creates a finding from a failure that labsim detected, or that a check raised with a finding.
     pub fn from_failure(failure: &Failure) -> Self {
         let code = match failure.kind {
             FailureKind::Panic => Code::Panic,
@@ -193,8 +193,8 @@ impl Finding {
             }
             FailureKind::Raised => Code::HarnessFault,
         };
-        let raised = failure.payload.as_ref().and_then(|payload| payload.downcast_ref::<Violation>());
-        let finding = raised.map_or_else(|| Self::quoting(code, &failure.message), Self::from);
+        let raised = failure.payload.as_ref().and_then(|payload| payload.downcast_ref::<Self>());
+        let finding = raised.cloned().unwrap_or_else(|| Self::quoting(code, &failure.message));
         let figure = (code == Code::MachineLimit).then(|| failure.kind.to_string());
         let (thread, place) = (Some(failure.thread.clone()), failure.place.clone());
         let (thread, place) = if finding.is_omission { (None, None) } else { (thread, place) };
@@ -390,44 +390,4 @@ impl Finding {
 fn own_place(place: &Location<'_>) -> Option<String> {
     // Paths contain backslashes on Windows, but reports use slashes on every platform.
     (!layout::is_given(place.file())).then(|| place.to_string().replace('\\', "/"))
-}
-
-/// Converts a [`Violation`] that a test raised into a finding, which has a message but no structured details.
-impl From<&Violation> for Finding {
-    fn from(violation: &Violation) -> Self {
-        let code = match violation.kind {
-            Kind::Safety | Kind::NotLinearizable | Kind::PromisedBeforePersisted => Code::TestFindsViolation,
-            Kind::NotDeterministic => Code::NotDeterministic,
-            Kind::Harness => Code::HarnessFault,
-            _ => Code::TestFails,
-        };
-        let Violation { kind, sent_since, waited_since, is_omission, .. } = *violation;
-        let moments = violation.moments.clone();
-        let mut finding =
-            Self { kind, moments, sent_since, waited_since, is_omission, ..Self::quoting(code, &violation.message) };
-        finding.set_rule(violation.rule.and_then(RuleId::find));
-        finding
-    }
-}
-
-impl From<&Finding> for Violation {
-    fn from(finding: &Finding) -> Self {
-        let Finding { kind, sent_since, waited_since, is_omission, .. } = *finding;
-        let rule = finding.rule_id().map(RuleId::as_str);
-        Self {
-            kind,
-            rule,
-            message: finding.message(),
-            moments: finding.moments.clone(),
-            sent_since,
-            waited_since,
-            is_omission,
-        }
-    }
-}
-
-impl From<Finding> for Violation {
-    fn from(finding: Finding) -> Self {
-        Self::from(&finding)
-    }
 }

@@ -34,7 +34,7 @@ pub use self::last_act::LastAct;
 #[doc(hidden)]
 pub use self::rule_book::{RULE_BOOKS, RuleBook};
 pub use self::rule_book::{RuleId, sections};
-pub use self::violation::{Id, Violation};
+pub use self::violation::Violation;
 pub use self::wrong_fact::WrongFact;
 
 /// The category of a failure, which determines the exit code. If a command finds failures of several categories, it

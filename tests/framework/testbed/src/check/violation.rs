@@ -1,23 +1,16 @@
-//! Defines `Violation`, which holds the failure message that ends a run and the ID of the broken rule.
+//! Defines `Violation`, with which a test describes a failure that has no code of its own.
 
 use std::time::Duration;
 
-use labsim::Failure;
-use serde::{Deserialize, Deserializer, Serialize};
+use super::{Code, Finding, Kind, RuleId};
 
-use super::{Finding, Kind, RuleId};
-
-/// The id of a rule, such as `Figure3.ElectionSafety`.
-pub type Id = &'static str;
-
-/// A failure that ends a run, with a message and the id of the broken rule. It is a less detailed form of [`Finding`].
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+/// The argument of [`Testbed::fail`](crate::Testbed::fail): a message, and the id of the broken rule.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Violation {
     /// The category of the failure, which decides the exit code.
     pub kind: Kind,
     /// The id of the broken rule, if there is one.
-    #[serde(deserialize_with = "known_id")]
-    pub rule: Option<Id>,
+    pub rule: Option<&'static str>,
     /// The message for the user, which states the facts that contradict each other.
     pub message: String,
     /// The times, to the nanosecond, of the recorded events that are the evidence for the violation. May be empty.
@@ -28,12 +21,6 @@ pub struct Violation {
     pub waited_since: Option<Duration>,
     /// True if the problem is that something failed to happen. The thread that detected it is then not blamed.
     pub is_omission: bool,
-}
-
-/// Deserializes a rule id from another process of this program. An unknown id becomes `None`.
-fn known_id<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Id>, D::Error> {
-    let id = Option::<String>::deserialize(from)?;
-    Ok(id.and_then(|id| RuleId::find(&id).map(RuleId::as_str)))
 }
 
 impl Violation {
@@ -71,9 +58,19 @@ impl Violation {
     pub fn by_omission(self) -> Self {
         Self { is_omission: true, ..self }
     }
+}
 
-    /// Converts a failure that labsim or a rule check detected into a violation.
-    pub fn from_failure(failure: &Failure) -> Self {
-        Finding::from_failure(failure).into()
+impl From<Violation> for Finding {
+    fn from(violation: Violation) -> Self {
+        let Violation { kind, rule, message, moments, sent_since, waited_since, is_omission } = violation;
+        let code = match kind {
+            Kind::Safety | Kind::NotLinearizable | Kind::PromisedBeforePersisted => Code::TestFindsViolation,
+            Kind::NotDeterministic => Code::NotDeterministic,
+            Kind::Harness => Code::HarnessFault,
+            _ => Code::TestFails,
+        };
+        let mut finding = Self { kind, moments, sent_since, waited_since, is_omission, ..Self::quoting(code, message) };
+        finding.set_rule(rule.and_then(RuleId::find));
+        finding
     }
 }

@@ -32,7 +32,7 @@ use labsim::node::NodeId;
 use labsim::record::{self, Class, Field, Value};
 
 use self::value_formatting::from_json;
-use crate::check::{Finding, RuleId, Violation};
+use crate::check::{Finding, RuleId};
 use crate::topology::GroupLayout;
 
 /// The maximum number of characters of a message or value that an event stores.
@@ -100,11 +100,6 @@ pub fn results(invoked: u64, outcome: impl FnOnce() -> String) {
 /// Records that a check of the test has passed.
 pub fn checks(what: impl FnOnce() -> String) {
     record::emit("check", || vec![("what", what().into())]);
-}
-
-/// Records the violation that ends the run.
-pub fn violation(violation: &Violation) {
-    finding(&violation.into());
 }
 
 /// Records the finding that ends the run.

@@ -12,7 +12,7 @@ use crate::finding_log;
 impl Testbed {
     /// Ends the run with a violation that the test has found.
     pub fn fail(&self, violation: Violation) -> ! {
-        self.end(Finding::from(&violation))
+        self.end(violation.into())
     }
 
     /// Ends the run with `message` unless `holds` is true. Use it for a condition that is not a rule.

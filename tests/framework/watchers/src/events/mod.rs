@@ -45,7 +45,7 @@
 mod recorder;
 pub mod value_formatting;
 
-pub use testbed::events::{checks, finding, invokes, results, violation, warning};
+pub use testbed::events::{checks, finding, invokes, results, warning};
 
 pub(crate) use self::recorder::members;
 pub use self::recorder::{

@@ -282,7 +282,7 @@ mod tests {
     }
 
     fn rule(result: Result<(), Finding>) -> Option<&'static str> {
-        result.err().and_then(rule_id)
+        result.err()?.rule.map(Rule::id)
     }
 
     #[test]

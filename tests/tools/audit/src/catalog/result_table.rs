@@ -174,7 +174,7 @@ mod tests {
             seeds,
             test: "rejoin_2b",
             seed: 99 + seeds,
-            finding: (&Violation::new(Kind::Safety, rule, "facts")).into(),
+            finding: Violation::new(Kind::Safety, rule, "facts").into(),
         });
         Block { shrunk: None, harm: None, report: None, first_seed: 100, detection, cpu: Duration::from_millis(5) }
     }

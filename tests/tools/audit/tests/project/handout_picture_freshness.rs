@@ -42,7 +42,7 @@ const SCENES: [Scene; 5] = [
 
 /// Returns the event number of the first line in the run's story that contains `words`.
 fn chapter(record: &Record, servers: usize, words: &str) -> Option<u64> {
-    let steps = Story::of(record, servers, None).steps;
+    let steps = Story::of_finding(record, servers, None).steps;
     steps.iter().find(|step| step.text.contains(words)).map(|step| step.event)
 }
 

@@ -13,7 +13,7 @@ use super::print;
 use super::run_selector::{RunSelector, SelectedRun};
 use super::strict_flag::StrictFlag;
 use crate::run::{ScenarioFile, parse_seed};
-use grading::check::Violation;
+use grading::check::{Finding, RuleId};
 use grading::suites::Registry;
 use story::diff;
 use story::events::read_ndjson;
@@ -127,7 +127,7 @@ impl Side {
             eprintln!("note: {word} is compared only up to {why}");
         }
         let test = recorded.header.get("test").and_then(|test| test.as_str()).unwrap_or_default().to_owned();
-        let title = title(word, recorded.broken().as_ref());
+        let title = title(word, recorded.finding().as_ref());
         let mut record = recorded.record;
         // Both sides are cut to the same length, so only the events that are missing before the end count as dropped.
         record.dropped = record.events.last().map_or(0, |last| last.number - record.events.len() as u64);
@@ -148,7 +148,7 @@ impl Side {
                 warning.definition()
             )
         } else {
-            title(&(name + remark), run.violation().as_ref())
+            title(&(name + remark), run.finding())
         };
         // If the scenario file adds steps to a test, a seed given as the other run refers to the unmodified test.
         let case = run.job.case;
@@ -157,9 +157,9 @@ impl Side {
     }
 }
 
-fn title(name: &str, broken: Option<&Violation>) -> String {
+fn title(name: &str, broken: Option<&Finding>) -> String {
     match broken {
-        Some(broken) => format!("{name} fails with {}", broken.rule.unwrap_or(broken.kind.name())),
+        Some(broken) => format!("{name} fails with {}", broken.rule_id().map_or(broken.kind.name(), RuleId::as_str)),
         None => format!("{name} passes"),
     }
 }

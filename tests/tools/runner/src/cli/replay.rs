@@ -129,7 +129,7 @@ impl Replay {
         }
         let recorded = recorded?;
         self.log.print(&recorded.record)?;
-        Ok(exit_code(recorded.broken().map(|broken| broken.kind)))
+        Ok(exit_code(recorded.finding().map(|broken| broken.kind)))
     }
 }
 
@@ -151,7 +151,7 @@ impl Why {
         if self.field.is_none() && self.run.is_record() {
             let recorded = read_record(Path::new(&self.run.what))?;
             print(&self.answer(&recorded.record, recorded.servers())?);
-            return Ok(exit_code(recorded.broken().map(|broken| broken.kind)));
+            return Ok(exit_code(recorded.finding().map(|broken| broken.kind)));
         }
         let (result, record) = self.run.choose(registry)?.recorded_once();
         let Some(record) = record else { return Ok(without_record(&result, false, false)) };

@@ -201,7 +201,7 @@ fn line(ShrinkResult { report, trials, cpu, is_minimal, .. }: &ShrinkResult, nam
         "file": name,
         "scenario": report.scenario.as_ref().map(|scenario| &scenario.path),
         "kind": run.kind().map(|kind| kind.name()),
-        "rule": run.violation().and_then(|violation| violation.rule),
+        "rule": run.finding().and_then(|finding| finding.rule_id()).map(|rule| rule.as_str()),
         "code": run.finding().map(|finding| finding.definition().name()),
         "class": run.finding().map(|finding| finding.class()),
         "before": size(&original.decisions, original.elapsed),

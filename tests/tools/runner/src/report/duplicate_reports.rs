@@ -174,7 +174,7 @@ mod tests {
     /// whatever the clients saw.
     #[test]
     fn service_bugs_are_distinguished_by_what_the_servers_did() {
-        let finding = Finding::from(&Violation::new(Kind::NotLinearizable, "Linearizable", "a Get returned something"));
+        let finding = Finding::from(Violation::new(Kind::NotLinearizable, "Linearizable", "a Get returned something"));
         let mut report = Report::from(Run::sample("reelection_2a", 1, Some(finding)));
         let mut dedup = ReportDeduplicator::default();
         let mut is_short = |bug: Option<&str>| {

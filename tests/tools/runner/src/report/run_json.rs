@@ -253,7 +253,7 @@ mod tests {
 
     #[test]
     fn a_line_is_read_as_it_was_written() {
-        let finding = Finding::from(&Violation::new(Kind::PromisedBeforePersisted, "Leaders.4", "two\n\"lines\""));
+        let finding = Finding::from(Violation::new(Kind::PromisedBeforePersisted, "Leaders.4", "two\n\"lines\""));
         let mut run = Run::sample("rpc_bytes_2b", u64::MAX - 1, Some(finding));
         run.stats.goals.insert(Goal::Election);
         run.stats.usage.insert("calls".to_owned(), ResourceUsage { most: 7, allowed: 8, is_usual: false });
@@ -293,7 +293,7 @@ mod tests {
             (Kind::Safety, "Monotone", Class::Failure),
             (Kind::Panic, "LockHeld", Class::Failure),
         ] {
-            let run = Run::sample("count_2b", 0, Some(Finding::from(&Violation::new(kind, rule, ""))));
+            let run = Run::sample("count_2b", 0, Some(Finding::from(Violation::new(kind, rule, ""))));
             let summary = RunSummary { finding: FindingFields::default(), ..RunSummary::from(&run) };
             assert_eq!(summary.class(), Some(class), "{rule}");
         }

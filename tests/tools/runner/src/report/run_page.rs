@@ -110,8 +110,8 @@ pub(crate) fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Resu
     let mut header = recorded.header.clone();
     // Rebuild the story if it is damaged or missing, as it is in version 1 of the format.
     if header.get("story").is_none_or(|story| serde_json::from_value::<Story>(story.clone()).is_err()) {
-        let broken = recorded.broken();
-        let mut story = Story::of(&recorded.record, recorded.servers(), broken.as_ref());
+        let broken = recorded.finding();
+        let mut story = Story::of_finding(&recorded.record, recorded.servers(), broken.as_ref());
         if broken.is_none() && header.get("verdict").is_none_or(|verdict| verdict != "pass") {
             story.headline = "The file does not say how the run ended".to_owned();
         }
@@ -150,7 +150,7 @@ fn header(report: &Report, record: &Record) -> RunHeader {
         hash: format!("{:016x}", run.stats.hash),
         ..Header::default()
     };
-    header.take(record, run.violation().as_ref());
+    header.take(record, run.finding());
     let story = report.story.clone().unwrap_or_else(|| Story::of_finding(record, header.servers, run.finding()));
     header.story = serde_json::to_value(story).expect("it has no maps");
     let groups = topology(record, header.servers).groups;

@@ -134,7 +134,7 @@ fn compare(mut first: Run, second: Run, first_difference: impl FnOnce() -> io::R
             "{} and {} operations, hashes {:016x} and {:016x}\n{difference}",
             a.steps, b.steps, a.hash, b.hash
         );
-        if first.violation() != second.violation() {
+        if !first.has_same_verdict(&second) {
             message += &format!("\nthe two outcomes: {}; {}", first.ending(), second.ending());
         }
     }

@@ -62,7 +62,7 @@ mod tests {
     use grading::check::{Finding, Violation};
 
     fn failed(kind: Kind) -> Run {
-        let finding = Finding::from(&Violation::unnamed(kind, "no leader\nfor long"));
+        let finding = Finding::from(Violation::unnamed(kind, "no leader\nfor long"));
         Run { warnings: vec![finding.clone()], ..Run::sample("reelection_2a", 0, Some(finding)) }
     }
 

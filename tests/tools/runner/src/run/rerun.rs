@@ -53,7 +53,7 @@ impl Pool {
         if run.has_ended_cleanly() && rerun.run.is_cut_short() {
             return Report { is_too_long: true, ..run.into() };
         }
-        let fails_alike = rerun.run.violation() == run.violation();
+        let fails_alike = rerun.run.has_same_verdict(&run);
         if !run.has_ended_cleanly() {
             return if fails_alike { Report { run, ..rerun } } else { run.into() };
         }

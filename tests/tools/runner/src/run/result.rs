@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use grading::check::{Code, Finding, Kind, ResourceUsage, RuleId, Signature, Violation};
+use grading::check::{Code, Finding, Kind, ResourceUsage, RuleId, Signature};
 use grading::watch::Goal;
 use labsim::ThreadStack;
 use labsim::decision::Taken;
@@ -63,7 +63,7 @@ pub enum Outcome {
     Failed(Box<Failure>),
     /// The test failed in a shrunk run, but that counts as a pass: the test may depend on a fault that shrinking has
     /// removed.
-    Excused(Violation),
+    Excused(Box<Finding>),
     /// The run has no verdict, because the host machine did not let it finish. The string says why.
     Unknown(String),
 }
@@ -230,9 +230,10 @@ impl Run {
         self.failure().map(|failure| &failure.finding)
     }
 
-    /// Returns the rule, kind and message of the finding that failed the run.
-    pub(crate) fn violation(&self) -> Option<Violation> {
-        self.finding().map(Violation::from)
+    /// True if both runs passed, or both failed with the same kind, rule, message and evidence.
+    pub(crate) fn has_same_verdict(&self, other: &Self) -> bool {
+        let key = |finding: &Finding| (finding.kind, finding.rule_id(), finding.message(), finding.moments.clone());
+        self.finding().map(key) == other.finding().map(key)
     }
 
     /// Returns the kind of the failure, which decides the exit code.
@@ -269,11 +270,11 @@ impl Run {
         !self.process.has_died() && !self.process.must_exit() && !self.depends_on_machine()
     }
 
-    /// Returns the violation if the test timed out waiting, but the run counts as a pass because shrinking may have
+    /// Returns the finding if the test timed out waiting, but the run counts as a pass because shrinking may have
     /// removed a fault that the test depends on. Such a run proves nothing.
-    pub(crate) fn excused_wait(&self) -> Option<&Violation> {
+    pub(crate) fn excused_wait(&self) -> Option<&Finding> {
         match &self.outcome {
-            Outcome::Excused(violation) if violation.waited_since.is_some() => Some(violation),
+            Outcome::Excused(finding) if finding.waited_since.is_some() => Some(finding),
             _ => None,
         }
     }
@@ -292,7 +293,7 @@ impl Run {
         let digest = |Self { stats, process, .. }: &Self| {
             (stats.hash, stats.steps, stats.elapsed, stats.rpcs, stats.bytes, process.has_died())
         };
-        digest(self) == digest(other) && self.violation() == other.violation()
+        digest(self) == digest(other) && self.has_same_verdict(other)
     }
 
     /// Describes the end of the run in one line.

@@ -99,7 +99,7 @@ impl Saved {
 
     /// True if `run` timed out as the saved run did, but may have been waiting for a fault that it omits.
     pub(crate) fn lacks_verdict(&self, run: &Run) -> bool {
-        run.excused_wait().and_then(|violation| violation.rule).is_some_and(|rule| self.broke(rule))
+        run.excused_wait().and_then(|finding| finding.rule_id()).is_some_and(|rule| self.broke(rule.as_str()))
     }
 
     /// Replays the saved run in this process, and records its events.

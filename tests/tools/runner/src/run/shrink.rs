@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use grading::check::{Kind, RuleId};
+use grading::check::Kind;
 use labsim::decision::Kept;
 use labsim::shrink::{RunFile, Runner, Trial, TrialResult, Verdict, shrink};
 
@@ -128,7 +128,7 @@ impl<'a> Search<'a> {
     /// Converts the result of one shrinking attempt for labsim's search: whether it failed in the same way as the
     /// original run, and what it cost.
     fn judge(&self, run: &Run) -> TrialResult {
-        let rule = self.original.finding().and_then(|finding| finding.rule_id()).map(RuleId::as_str);
+        let rule = self.original.finding().and_then(|finding| finding.rule_id());
         let verdict = match &run.outcome {
             _ if !run.has_ended_cleanly() => Verdict::Lost,
             Outcome::Failed(_) if self.fails_alike(run) => Verdict::Same,
@@ -136,7 +136,7 @@ impl<'a> Search<'a> {
             // An excused timeout, or an excused violation of the same rule, proves nothing but does not count as a
             // pass.
             Outcome::Excused(excused)
-                if !matches!(excused.kind, Kind::Safety | Kind::Panic) || excused.rule == rule =>
+                if !matches!(excused.kind, Kind::Safety | Kind::Panic) || excused.rule_id() == rule =>
             {
                 Verdict::Other
             }

@@ -63,7 +63,6 @@ pub use self::log_filter::LogFilter;
 #[doc(hidden)]
 pub use self::log_filter::find_node;
 pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
-pub(crate) use self::read::finding_of;
 pub use self::read::{Recorded, read_ndjson, read_ndjson_header};
 pub(crate) use self::server_groups::GroupRecord;
 pub use self::server_groups::{find_server, topology};

@@ -10,7 +10,7 @@ use labsim::record::{Event, Record, ThreadName};
 use serde::Serialize;
 
 use super::cause_chains::is_evidence;
-use grading::check::{Finding, Violation};
+use grading::check::{Finding, RuleId};
 
 /// The version of the JSON format of recorded runs.
 ///
@@ -83,18 +83,17 @@ pub struct Header {
 
 impl Header {
     /// Fills in the header from a finished run. The names of threads and nodes and the event counts come from `record`.
-    /// The verdict and the evidence come from `broken`, the violation that failed the run, if any.
-    pub fn take(&mut self, record: &Record, broken: Option<&Violation>) {
+    /// The verdict and the evidence come from `broken`, the finding that failed the run, if any.
+    pub fn take(&mut self, record: &Record, broken: Option<&Finding>) {
         self.threads.clone_from(&record.threads);
         self.nodes.clone_from(&record.nodes);
         self.events = record.events.last().map_or(0, |event| event.number);
         self.dropped = record.dropped;
         self.verdict = if broken.is_some() { "fail" } else { "pass" };
         self.kind = broken.map(|broken| broken.kind.name());
-        self.rule = broken.and_then(|broken| broken.rule);
-        self.message = broken.map(|broken| broken.message.clone());
-        let finding = broken.map(Finding::from);
-        let is_meant = |event: &&Event| finding.as_ref().is_some_and(|finding| is_evidence(event, finding));
+        self.rule = broken.and_then(Finding::rule_id).map(RuleId::as_str);
+        self.message = broken.map(Finding::message);
+        let is_meant = |event: &&Event| broken.is_some_and(|finding| is_evidence(event, finding));
         self.evidence = record.events.iter().filter(is_meant).map(|event| event.number).collect();
     }
 }

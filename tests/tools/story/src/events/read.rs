@@ -156,13 +156,6 @@ fn event(line: &str, (last, last_at): (u64, Duration)) -> Result<Event, String> 
     Ok(Event { number, at, node: node.map(NodeId), thread, kind: intern(kind), causes, fields })
 }
 
-/// Returns the recorded finding that matches the violation `broken`, or else converts the violation to a finding.
-pub(crate) fn finding_of(record: &Record, broken: &Violation) -> Finding {
-    // An earlier release may have worded the same finding differently.
-    let is_same = |(finding, text): &(Finding, &str)| *text == broken.message || finding.message() == broken.message;
-    findings(record, "violation").find(is_same).map_or_else(|| broken.into(), |(finding, _)| finding)
-}
-
 impl Recorded {
     /// The number of servers.
     pub fn servers(&self) -> usize {
@@ -171,9 +164,13 @@ impl Recorded {
     }
 
     /// Returns the finding that failed the recorded run, or `None` if it did not fail. If the file does not store the
-    /// whole finding, it is rebuilt from the less detailed violation that [`broken`](Self::broken) returns.
+    /// whole finding, it is rebuilt from the header.
     pub fn finding(&self) -> Option<Finding> {
-        Some(finding_of(&self.record, &self.broken()?))
+        let rebuilt = self.finding_of_header()?;
+        let message = rebuilt.quoted.clone()?;
+        // An earlier release may have worded the same finding differently.
+        let is_same = |(finding, text): &(Finding, &str)| *text == message || finding.message() == message;
+        Some(findings(&self.record, "violation").find(is_same).map_or(rebuilt, |(finding, _)| finding))
     }
 
     /// The warnings of the run, in order.
@@ -181,8 +178,8 @@ impl Recorded {
         findings(&self.record, "warning").map(|(finding, _)| finding).collect()
     }
 
-    /// Returns the violation that ended the run, with as much detail as the file has.
-    pub fn broken(&self) -> Option<Violation> {
+    /// Rebuilds the finding that ended the run from its kind, rule, message and evidence.
+    fn finding_of_header(&self) -> Option<Finding> {
         let text = |name: &str| self.header.get(name).and_then(Json::as_str);
         let kind = Kind::ALL.into_iter().find(|kind| Some(kind.name()) == text("kind"))?;
         let evidence: Vec<u64> =
@@ -190,13 +187,13 @@ impl Recorded {
         let violation = self.record.events.iter().rfind(|event| event.kind == "violation");
         let timing = violation.map(|event| TypedEvent::decode(event).timing());
         let (waited_since, sent_since, is_omission) = timing.unwrap_or_default();
-        Some(Violation {
+        Some(Finding::from(Violation {
             waited_since,
             sent_since,
             is_omission,
             rule: text("rule").and_then(|rule| RuleId::find(rule).map(RuleId::as_str)),
             moments: evidence.iter().filter_map(|number| Some(self.record.event(*number)?.at)).collect(),
             ..Violation::unnamed(kind, text("message").unwrap_or_default())
-        })
+        }))
     }
 }

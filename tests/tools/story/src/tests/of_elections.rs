@@ -31,7 +31,7 @@ fn story(rule: &'static str, elections: &[(u32, &[u32])], leads: &[u32]) -> Stor
     }
     let last = elections.last().map_or(0, |(candidate, _)| *candidate);
     written.add(last, "violation", 0, &[]);
-    Story::of(&written.record(), 3, Some(&Violation::new(Kind::Safety, rule, "it leads")))
+    Story::of_finding(&written.record(), 3, Some(&Violation::new(Kind::Safety, rule, "it leads").into()))
 }
 
 #[test]

@@ -13,7 +13,8 @@ fn written(version: u32) -> (Record, Vec<u8>) {
     // Sort the fields, because reading a JSON object does not preserve their order.
     record.events.iter_mut().for_each(|event| event.fields.sort_by_key(|(name, _)| *name));
     let mut header = Header { version, servers: 3, ..Header::default() };
-    header.take(&record, Some(&Violation::new(Kind::Safety, "Leaders.4", "it did").since([record.events[0].at])));
+    header
+        .take(&record, Some(&Violation::new(Kind::Safety, "Leaders.4", "it did").since([record.events[0].at]).into()));
     let mut bytes = Vec::new();
     write_ndjson(&header, &record, &mut bytes).expect("memory takes it");
     (record, bytes)
@@ -33,7 +34,7 @@ fn an_impossibly_large_index_is_ignored() {
     assert_eq!((read.record.events.len(), &read.ends_at), (3, &None));
     assert_eq!(read.record.events[0].number_of("base"), None);
     // Building the story must not panic with an arithmetic overflow.
-    crate::Story::of(&read.record, read.servers(), read.broken().as_ref());
+    crate::Story::of_finding(&read.record, read.servers(), read.finding().as_ref());
 }
 
 #[test]
@@ -42,10 +43,10 @@ fn a_record_is_read_as_it_was_written() {
         let (record, bytes) = written(version);
         let read = read_ndjson(&bytes[..]).expect("it is one");
         assert_eq!((&read.record, &read.ends_at, read.servers()), (&record, &None, 3));
-        let broken = read.broken().expect("it failed");
+        let broken = read.finding().expect("it failed");
         assert_eq!(
-            (broken.rule, &*broken.message, &broken.moments[..]),
-            (Some("Leaders.4"), "it did", &[record.events[0].at][..])
+            (broken.rule, &*broken.message(), &broken.moments[..]),
+            (Some(grading::check::Rule::Leaders4), "it did", &[record.events[0].at][..])
         );
     }
 }

@@ -262,8 +262,9 @@ fn a_stored_finding_is_read_although_its_wording_has_changed() {
     let fields = grading::events::value_formatting::from_json(serde_json::json!(stored));
     let mut written = begun();
     written.add(0, "violation", 0, &[("finding", fields), ("message", "earlier words".into())]);
-    let broken = grading::check::Violation::unnamed(stored.kind, "earlier words");
-    assert_eq!(events::finding_of(&written.record(), &broken).code, Code::ApplyLate);
+    let header = serde_json::from_value(serde_json::json!({"kind": stored.kind, "message": "earlier words"})).unwrap();
+    let recorded = events::Recorded { header, record: written.record(), ends_at: None };
+    assert_eq!(recorded.finding().unwrap().code, Code::ApplyLate);
 }
 
 /// Adds a `flow` event of S0's Raft in `thread`. Any wait is on a Condvar, and any lock is the same one.
