@@ -32,7 +32,6 @@ macro_rules! is {
 
 mod assembly;
 mod choice;
-mod compat;
 mod derived_fields;
 pub mod events;
 mod explain;

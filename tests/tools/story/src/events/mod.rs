@@ -70,6 +70,4 @@ pub use self::server_groups::{find_server, topology};
 pub use self::state_replay::{ClusterState, ServerState};
 pub use self::text_log::{LogFormat, write_filtered_log, write_log};
 pub(crate) use self::trace::{Event, Trace};
-#[doc(hidden)]
-pub use crate::compat::{Fold, Life};
 pub use crate::derived_fields::complete;

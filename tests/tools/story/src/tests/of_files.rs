@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::events::text_log::plain;
-use crate::events::{Fold, Header, LogFormat, VERSION, complete, read_ndjson, write_log, write_ndjson};
+use crate::events::{ClusterState, Header, LogFormat, VERSION, complete, read_ndjson, write_log, write_ndjson};
 
 fn written(version: u32) -> (Record, Vec<u8>) {
     let mut written = Written::default();
@@ -174,11 +174,11 @@ fn a_server_that_is_down_has_no_state() {
     written.add(0, "crash", 0, &[("target", 1_u64.into())]);
     let state = [("server", 1_u64.into()), ("role", "leader".into())];
     written.add(0, "state", 0, &state);
-    let mut fold = Fold::new(3);
-    written.0.iter().for_each(|event| fold.step(event));
-    assert_eq!((&fold.servers[1], fold.down[1]), (&None, true));
+    let mut cluster = ClusterState::new(3);
+    written.0.iter().for_each(|event| cluster.replay(event));
+    assert_eq!((&cluster.servers[1], cluster.down[1]), (&None, true));
     written.add(0, "restart", 0, &[("target", 1_u64.into())]);
     written.add(0, "state", 0, &state);
-    written.0[3..].iter().for_each(|event| fold.step(event));
-    assert_eq!(fold.servers[1].as_ref().map(|state| state.role.as_str()), Some("leader"));
+    written.0[3..].iter().for_each(|event| cluster.replay(event));
+    assert_eq!(cluster.servers[1].as_ref().map(|state| state.role), Some(raft_interface::RoleName::Leader));
 }
