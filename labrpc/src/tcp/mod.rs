@@ -69,7 +69,7 @@ pub use self::limits::Limits;
 pub use self::process_settings::Host;
 pub use self::server::{Server, Serving};
 #[cfg(feature = "tls")]
-pub use self::tls::{SERVER_NAME, Tls};
+pub use self::tls::Tls;
 use crate::client_end::ClientEnd;
 pub use crate::connection_error::ConnectionError;
 

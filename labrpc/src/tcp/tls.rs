@@ -1,7 +1,7 @@
 //! Mutual TLS 1.3 using rustls. Both sides present a certificate signed by the same certificate authority.
 //!
 //! A certificate identifies its holder's role (server or client), not its address. Every server certificate uses the
-//! name [`SERVER_NAME`], so it is up to a [`Gate`](super::Gate) to verify which server answered.
+//! name `SERVER_NAME`, so it is up to a [`Gate`](super::Gate) to verify which server answered.
 //!
 //! The reader and writer threads share the rustls state behind a lock, which neither holds while blocked on the socket.
 //! After the handshake, only the writer thread sends data, so TLS records stay in order.
@@ -28,7 +28,7 @@ use super::socket_halves::{Input, Output, Socket};
 use crate::connection_error::refusal;
 
 /// The DNS name that marks a certificate as a server's certificate. No real host has this name.
-pub const SERVER_NAME: &str = "server.labrpc.invalid";
+pub(super) const SERVER_NAME: &str = "server.labrpc.invalid";
 
 /// The TLS settings of a process: its certificate, its key, and the certificate authority that it trusts.
 #[derive(Clone, Debug)]

@@ -20,7 +20,7 @@ pub struct ThreadStall {
 
 impl ThreadStall {
     /// The default duration, used if the statement has no `for` clause.
-    pub const USUAL_DURATION: Duration = Duration::from_secs(2);
+    pub(crate) const USUAL_DURATION: Duration = Duration::from_secs(2);
 
     /// Creates a stall from its fields.
     pub fn new(threads: Threads, server: Target, until: Option<StateField>, duration: Duration) -> Self {

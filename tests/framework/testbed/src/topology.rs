@@ -74,7 +74,7 @@ impl Topology {
     }
 
     /// Returns true if both nodes are servers of the same Raft group, whose messages the Raft harness watches.
-    pub fn are_watched_peers(&self, one: NodeId, other: NodeId) -> bool {
+    pub(crate) fn are_watched_peers(&self, one: NodeId, other: NodeId) -> bool {
         self.locate(one).is_some_and(|(group, _)| group.is_raft && group.server(other).is_some())
     }
 

@@ -35,7 +35,7 @@ pub use course_config::workspace_around;
 pub use self::command::StarterArguments;
 pub use self::generate::Starter;
 pub use self::lab_registration::add_lab;
-pub use self::optional_crates::SolutionPiece;
+use self::optional_crates::SolutionPiece;
 pub use self::package::Package;
 pub use self::package_command::PackageArguments;
 pub use self::page_index::{INDEX, fit_index, index_row, is_page, linked_file};

@@ -27,8 +27,7 @@ pub(crate) const TESTS_MANIFEST: &str = "tests/Cargo.toml";
 
 /// A crate that was extracted from the solution to some parts, so that another part can build on it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct SolutionPiece {
+pub(crate) struct SolutionPiece {
     /// The name of the crate.
     pub name: String,
     /// The crate's folder, relative to the workspace root.
@@ -47,7 +46,7 @@ impl SolutionPiece {
     /// # Errors
     ///
     /// Fails if a manifest is missing or is not valid TOML.
-    pub fn all_in(files: &Files) -> Result<Vec<Self>, String> {
+    pub(crate) fn all_in(files: &Files) -> Result<Vec<Self>, String> {
         let mut pieces = Vec::new();
         for (name, folder) in folders(files)?.into_iter().filter(|(_, folder)| has_crate(files, folder)) {
             let manifest = read(files, &folder.join("Cargo.toml"))?;

@@ -1,7 +1,7 @@
 //! Looks up the rules that labs have documented and the finding codes that they have registered.
 //!
 //! A lab's rules page contains one `## Id` section per rule. The section's first paragraph states the rule in one
-//! sentence. A paragraph that begins with `Common bugs: ` or `Common mistakes: ` lists the usual causes of a violation.
+//! sentence.
 
 use std::fmt;
 use std::sync::LazyLock;
@@ -102,11 +102,6 @@ fn sections_of(page: &str) -> Vec<(String, String)> {
     page.split("\n## ").skip(1).map(section).collect()
 }
 
-fn listed_bugs(paragraph: &str) -> Option<&str> {
-    let list = paragraph.strip_prefix("Common bugs: ").or_else(|| paragraph.strip_prefix("Common mistakes: "))?;
-    Some(list.trim_end_matches('.'))
-}
-
 /// The id of a rule of any lab, such as `Leaders.4`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
 pub struct RuleId(pub(super) &'static str);
@@ -151,11 +146,6 @@ impl RuleId {
         Some(self.summary()).filter(|summary| !is_known && !summary.is_empty())
     }
 
-    /// Returns the bugs that commonly break the rule, if its page lists any.
-    pub fn common_mistakes(self) -> Option<String> {
-        self.paragraphs().find_map(|paragraph| listed_bugs(&paragraph).map(str::to_owned))
-    }
-
     fn paragraphs(self) -> impl Iterator<Item = String> {
         self.text().split("\n\n").map(|paragraph| paragraph.replace('\n', " "))
     }
@@ -189,23 +179,6 @@ mod tests {
         let crlf: String = COMMON_PAGE.lines().flat_map(|line| [line, "\r\n"]).collect();
         assert_eq!(sections_of(&crlf), sections_of(COMMON_PAGE));
         assert_eq!(sections_of("\u{feff}## One \r\n\r\nText.\r\n"), [("One".to_owned(), "Text.".to_owned())]);
-    }
-
-    #[test]
-    fn every_list_of_common_bugs_is_found() {
-        for rule in RuleId::all() {
-            let text = rule.text().to_lowercase();
-            let has_list = text.contains("common bug") || text.contains("common mistake");
-            assert_eq!(rule.common_mistakes().is_some(), has_list, "{rule}");
-        }
-        assert!(Rule::Candidates4.common_mistakes().unwrap().starts_with("resetting the timer on every RequestVote"));
-    }
-
-    #[test]
-    fn both_labels_introduce_a_list_of_bugs() {
-        assert_eq!(listed_bugs("Common bugs: one; two."), Some("one; two"));
-        assert_eq!(listed_bugs("Common mistakes: one; two."), Some("one; two"));
-        assert_eq!(listed_bugs("Other text."), None);
     }
 
     #[test]

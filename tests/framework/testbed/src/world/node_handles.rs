@@ -137,8 +137,7 @@ impl Testbed {
     }
 
     /// Waits up to [`CHECK_INTERVAL`] for the result of a client's task.
-    #[doc(hidden)]
-    pub fn poll_client<T>(&self, client: &ClientHandle<T>) -> Option<T> {
+    fn poll_client<T>(&self, client: &ClientHandle<T>) -> Option<T> {
         match client.done.recv_timeout(CHECK_INTERVAL) {
             Ok(result) => Some(result),
             Err(RecvTimeoutError::Timeout) => None,

@@ -111,7 +111,7 @@ impl Recorder {
     }
 
     /// Notes that a server's disk was synced, and records what is saved now.
-    pub fn synced(&mut self, server: ServerId) {
+    pub(crate) fn synced(&mut self, server: ServerId) {
         let slot = server.0 as usize;
         self.synced[slot] = true;
         self.note_saved(slot);

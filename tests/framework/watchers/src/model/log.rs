@@ -26,7 +26,7 @@ impl Log {
     }
 
     /// Returns the term of the entry at `index`, or `None` if the index is before `base` or past the end of the log.
-    pub fn term_at(&self, index: Index) -> Option<Term> {
+    pub(crate) fn term_at(&self, index: Index) -> Option<Term> {
         if index == self.base.index { Some(self.base.term) } else { self.at(index).map(|entry| entry.term) }
     }
 
@@ -77,6 +77,6 @@ fn shown(&(term, digest): &(Term, u64)) -> Shown {
 }
 
 /// Returns the item for a log index from a list whose first item has the index `base + 1`.
-pub fn item_after<T>(items: &[T], base: Index, index: Index) -> Option<&T> {
+pub(crate) fn item_after<T>(items: &[T], base: Index, index: Index) -> Option<&T> {
     items.get(usize::try_from(index.checked_sub(base + 1)?).ok()?)
 }

@@ -14,4 +14,4 @@ mod log;
 pub mod quorum;
 
 pub use self::log::Log;
-pub use self::log::item_after;
+pub(crate) use self::log::item_after;

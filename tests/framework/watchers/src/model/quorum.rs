@@ -9,7 +9,7 @@ pub fn servers_of(ids: impl IntoIterator<Item = usize>) -> Servers {
 }
 
 /// The smallest majority of this number of voters.
-pub fn majority_of(voters: usize) -> usize {
+pub(crate) fn majority_of(voters: usize) -> usize {
     voters / 2 + 1
 }
 

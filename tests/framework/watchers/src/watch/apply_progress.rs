@@ -23,7 +23,7 @@ const AN_ENTRY: Duration = Duration::from_micros(200);
 
 /// The watcher that reports a server whose committed entries wait too long to be delivered to its service.
 #[derive(Debug, Default)]
-pub struct ApplyProgress {
+pub(crate) struct ApplyProgress {
     servers: ServerMap<Handed>,
 }
 

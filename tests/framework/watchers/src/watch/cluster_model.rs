@@ -25,7 +25,7 @@ use testbed::topology::GroupLayout;
 
 /// What the rule checks know about all servers of a group, from their published views, messages and disk syncs.
 #[derive(Debug, Default)]
-pub struct ClusterModel {
+pub(crate) struct ClusterModel {
     servers: Vec<Server>,
     pub(super) group: GroupLayout,
     /// The extra time that timing checks, such as those of heartbeats and elections, allow for slow threads and disks.
@@ -68,7 +68,7 @@ pub struct ClusterModel {
 
 /// The first commit of a log index by any server, which decides which entry is committed there.
 #[derive(Clone, Copy, Debug)]
-pub struct Commit {
+pub(crate) struct Commit {
     /// The entry, or `None` if it was missing from that server's published log, for example because of a snapshot.
     pub(super) entry: Option<Shown>,
     pub(super) by: ServerId,
@@ -79,7 +79,7 @@ pub struct Commit {
 
 impl ClusterModel {
     /// Creates the model of a cluster with this number of servers, which have published nothing yet.
-    pub fn new(servers: usize) -> Self {
+    pub(crate) fn new(servers: usize) -> Self {
         Self {
             servers: vec![Server::default(); servers],
             group: GroupLayout::unnamed(servers),
@@ -90,12 +90,12 @@ impl ClusterModel {
     }
 
     /// Makes the timing checks allow at least `slack` extra time for slow threads and disks.
-    pub fn allow(&mut self, slack: Duration) {
+    pub(crate) fn allow(&mut self, slack: Duration) {
         self.slack = self.slack.map(|before| before.max(slack));
     }
 
     /// Returns the extra time that the timing checks allow for slow threads and disks.
-    pub fn slack(&self) -> Duration {
+    pub(crate) fn slack(&self) -> Duration {
         self.slack.unwrap_or_default()
     }
 
@@ -122,17 +122,17 @@ impl ClusterModel {
     }
 
     /// Returns what is known about one server: its last published state, its log, its disk and its unanswered requests.
-    pub fn server(&self, server: ServerId) -> &Server {
+    pub(crate) fn server(&self, server: ServerId) -> &Server {
         &self.servers[server.0 as usize]
     }
 
     /// All servers, in order.
-    pub fn servers(&self) -> impl Iterator<Item = (ServerId, &Server)> {
+    pub(crate) fn servers(&self) -> impl Iterator<Item = (ServerId, &Server)> {
         (0..).map(ServerId).zip(&self.servers)
     }
 
     /// Returns the members of the configuration that server `of` uses, except for itself.
-    pub fn peers(&self, of: ServerId) -> impl Iterator<Item = ServerId> {
+    pub(crate) fn peers(&self, of: ServerId) -> impl Iterator<Item = ServerId> {
         self.in_force(of).configuration.members().map(|(id, _)| ServerId(id)).filter(move |peer| *peer != of)
     }
 
@@ -143,22 +143,22 @@ impl ClusterModel {
     }
 
     /// The number of servers.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.servers.len()
     }
 
     /// The size of a majority of all servers.
-    pub fn majority(&self) -> usize {
+    pub(crate) fn majority(&self) -> usize {
         crate::model::quorum::majority_of(self.servers.len())
     }
 
     /// Returns a summary of the request of the RPC with this number, if it is one of Raft's.
-    pub fn asked(&self, call: u64) -> Option<RequestSummary> {
+    pub(crate) fn asked(&self, call: u64) -> Option<RequestSummary> {
         self.call(call).map(|(asked, _)| asked)
     }
 
     /// Returns the time when the request of the RPC with this number was sent, if it is one of Raft's.
-    pub fn asked_at(&self, call: u64) -> Option<Duration> {
+    pub(crate) fn asked_at(&self, call: u64) -> Option<Duration> {
         self.call(call).map(|(_, left)| left)
     }
 
@@ -167,7 +167,7 @@ impl ClusterModel {
     }
 
     /// Returns true if `server` has sent a RequestVote for the term `in_term`.
-    pub fn has_asked_for_votes(&self, server: ServerId, in_term: Term) -> bool {
+    pub(crate) fn has_asked_for_votes(&self, server: ServerId, in_term: Term) -> bool {
         self.calls.iter().rev().flatten().any(|(asked, _)| match asked {
             RequestSummary::Vote { term, candidate, .. } => (*term, *candidate) == (in_term, server),
             _ => false,
@@ -176,12 +176,12 @@ impl ClusterModel {
 
     /// Returns true once a RequestVote, AppendEntries or InstallSnapshot request was seen in this run. It stays false
     /// for a Raft that defines its own message types, and the checks that need messages are then skipped.
-    pub fn has_heard(&self) -> bool {
+    pub(crate) fn has_heard(&self) -> bool {
         !self.calls.is_empty()
     }
 
     /// Returns the largest number of entries that any AppendEntries has carried so far.
-    pub fn entries_max(&self) -> Index {
+    pub(crate) fn entries_max(&self) -> Index {
         let entries = self.calls.iter().flatten().map(|(asked, _)| match asked {
             RequestSummary::Append { prev, last, .. } => last.index - prev.index,
             _ => 0,
@@ -192,7 +192,7 @@ impl ClusterModel {
     /// Returns the term and the candidate that a message's sender has voted for, if the message reveals a vote. A vote
     /// belongs to the term of its request, even if the reply leaves in a later one.
     #[inline]
-    pub fn vote(&self, event: &MessageEvent<'_>) -> Option<(Term, ServerId)> {
+    pub(crate) fn vote(&self, event: &MessageEvent<'_>) -> Option<(Term, ServerId)> {
         match event.payload {
             RaftMessage::RequestVote(_) if self.is_request_of_follower(event) => None,
             RaftMessage::RequestVote(args) => Some((args.term, args.candidate)),
@@ -250,13 +250,13 @@ impl ClusterModel {
     }
 
     /// Marks a server as down, just before it crashes.
-    pub fn crashes(&mut self, server: ServerId) {
+    pub(crate) fn crashes(&mut self, server: ServerId) {
         self.servers[server.0 as usize].is_down = true;
     }
 
     /// Returns true if `peer`'s disk may hold `leader`'s log up to `index`. The leader may then count that copy towards
     /// a majority, however it learned of it.
-    pub fn is_stored(&self, leader: ServerId, peer: ServerId, index: Index) -> bool {
+    pub(crate) fn is_stored(&self, leader: ServerId, peer: ServerId, index: Index) -> bool {
         let Some(term) = self.server(leader).log.term_at(index) else { return false };
         let peer = self.server(peer);
         peer.last_view.is_some() && peer.has_on_disk(EntryId { term, index })
@@ -264,21 +264,21 @@ impl ClusterModel {
 
     /// Resets the model of a server when it starts, keeping only its log, its snapshot count and what its disk may
     /// hold.
-    pub fn begin_life(&mut self, server: ServerId) {
+    pub(crate) fn begin_life(&mut self, server: ServerId) {
         let known = &mut self.servers[server.0 as usize];
         let Server { log, disk, snapshots_made, is_stale, .. } = std::mem::take(known);
         *known = Server { log, disk, snapshots_made, is_stale, ..Server::default() };
     }
 
     /// Notes a write to a server's disk. `trims` is true if the write has truncated a file.
-    pub fn written(&mut self, server: ServerId, trims: bool) {
+    pub(crate) fn written(&mut self, server: ServerId, trims: bool) {
         let written = &mut self.servers[server.0 as usize].written;
         (written.since_sync, written.since_change) = (true, true);
         written.trims |= trims;
     }
 
     /// Notes a sync of a server's disk, and updates what the disk may hold if anything was written.
-    pub fn synced(&mut self, server: ServerId) {
+    pub(crate) fn synced(&mut self, server: ServerId) {
         let model = &mut self.servers[server.0 as usize];
         let Written { since_sync, since_change, before_change, trims } = model.written;
         model.written = Written { since_sync: false, trims: false, ..model.written };
@@ -290,20 +290,20 @@ impl ClusterModel {
     }
 
     /// Returns the highest index that any server had committed before the event that is being checked.
-    pub fn highest_commit(&self) -> Index {
+    pub(crate) fn highest_commit(&self) -> Index {
         self.commits.len() as Index
     }
 
     /// Returns true if a server's published state commits an index that no server has committed before. The snapshot in
     /// the first state after a start does not count, as it was committed earlier.
-    pub fn commits_first(&self, diff: &ViewDiff, view: &View) -> bool {
+    pub(crate) fn commits_first(&self, diff: &ViewDiff, view: &View) -> bool {
         let before = diff.before.map_or(view.base.index, |before| before.commit_index);
         let is_told = view.role != RoleName::Leader && view.commit_index <= self.deferred_commit;
         view.commit_index > before.max(self.highest_commit()) && !is_told
     }
 
     /// Records the entries that server `by` is the first to commit, once its commit index has passed all checks.
-    pub fn commit(&mut self, by: ServerId, commit_index: Index, moment: Duration) {
+    pub(crate) fn commit(&mut self, by: ServerId, commit_index: Index, moment: Duration) {
         let Server { log, last_view, .. } = &self.servers[by.0 as usize];
         let in_term = last_view.map_or(0, |last_view| last_view.term);
         // After a violation, the commit index may be arbitrarily large, so limit it to the end of the log.
@@ -316,7 +316,7 @@ impl ClusterModel {
     /// Returns the `leader_commit` of an outgoing AppendEntries if it is higher than any commit index that a server has
     /// published so far. That happens when a thread sends the request before the leader has released its lock, and so
     /// before it has published the commit.
-    pub fn announces(&self, event: &MessageEvent<'_>) -> Option<Index> {
+    pub(crate) fn announces(&self, event: &MessageEvent<'_>) -> Option<Index> {
         let RaftMessage::AppendEntries(args) = event.payload else { return None };
         let last_view = self.server(event.from).last_view.filter(|last_view| last_view.leads(args.term))?;
         let known = self.highest_commit().max(last_view.commit_index).max(self.deferred_commit);
@@ -326,7 +326,7 @@ impl ClusterModel {
 
     /// Notes a server's published state, and returns true if it is unchanged, as after most critical sections.
     #[inline]
-    pub fn is_repeated(&mut self, view: &View) -> bool {
+    pub(crate) fn is_repeated(&mut self, view: &View) -> bool {
         let known = &mut self.servers[view.server.0 as usize];
         known.is_stale = false;
         if known.timer.is_some() || view.election_deadline.is_some() {
@@ -349,7 +349,7 @@ impl ClusterModel {
 
     /// Updates the model with a server's newly published state, and returns how it differs from the previous one.
     #[inline]
-    pub fn take(&mut self, moment: Duration, view: &View) -> ViewDiff {
+    pub(crate) fn take(&mut self, moment: Duration, view: &View) -> ViewDiff {
         self.has_views = true;
         let model = &mut self.servers[view.server.0 as usize];
         let (before, base_before) = (model.last_view, model.log.base);
@@ -405,7 +405,7 @@ impl ClusterModel {
 
     /// Updates the model for a message that is sent or delivered, for example by listing an arriving request as
     /// unanswered. Call this before the watchers check the message, and [`close`](Self::close) after them.
-    pub fn hear(&mut self, event: &MessageEvent<'_>) {
+    pub(crate) fn hear(&mut self, event: &MessageEvent<'_>) {
         let Some(asked) = RequestSummary::read(&event.payload) else {
             return self.hear_reply(event);
         };
@@ -509,13 +509,13 @@ impl ClusterModel {
     }
 
     /// Returns the request with this call number, if it has reached `server` and is not answered yet.
-    pub fn open(&self, server: ServerId, call: u64) -> Option<&PendingRequest> {
+    pub(crate) fn open(&self, server: ServerId, call: u64) -> Option<&PendingRequest> {
         self.server(server).open.iter().find(|open| open.call == call)
     }
 
     /// Removes a request from its server's pending requests, if `event` is the sending of its reply.
     #[inline]
-    pub fn close(&mut self, event: &MessageEvent<'_>) {
+    pub(crate) fn close(&mut self, event: &MessageEvent<'_>) {
         if !event.leaves || RequestSummary::read(&event.payload).is_some() {
             return;
         }

@@ -21,7 +21,7 @@ use testbed::check::{Code, Finding, Rule};
 
 /// Reports a forbidden commit, or a commit that conflicts with the entry already committed at its index.
 #[derive(Debug, Default)]
-pub struct Committed;
+pub(crate) struct Committed;
 
 impl Watcher for Committed {
     #[inline]

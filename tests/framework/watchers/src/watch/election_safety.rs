@@ -13,7 +13,7 @@ use testbed::check::{Code, Finding};
 
 /// The watcher that reports two leaders in one term. It remembers each term's leader, and when it was first seen.
 #[derive(Debug, Default)]
-pub struct ElectionSafety {
+pub(crate) struct ElectionSafety {
     winners: BTreeMap<Term, Winner>,
 }
 

@@ -44,7 +44,7 @@ const SUSPECTS_MAX: usize = 3;
 
 /// A check that reports an election that starts before the server's election timeout has passed, or long after it.
 #[derive(Debug, Default)]
-pub struct ElectionTimeout {
+pub(crate) struct ElectionTimeout {
     servers: ServerMap<ServerState>,
     /// The arrival time and the term of each request that is not answered yet, by call number.
     arrived: BTreeMap<u64, (Duration, Term)>,

@@ -19,7 +19,7 @@ const INDEX_MAX: Index = 10_000_000;
 
 /// The watcher that checks Log Matching, by remembering the first entry that was sent for each index and term.
 #[derive(Debug, Default)]
-pub struct LogMatching {
+pub(crate) struct LogMatching {
     sent: BTreeMap<EntryId, Sent>,
 }
 

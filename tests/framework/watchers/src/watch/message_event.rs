@@ -81,7 +81,7 @@ impl<'a> MessageEvent<'a> {
     }
 
     /// Returns true for a reply to AppendEntries or InstallSnapshot, which are the requests that only leaders send.
-    pub fn answers_a_leader(&self) -> bool {
+    pub(crate) fn answers_a_leader(&self) -> bool {
         matches!(self.payload, RaftMessage::Appended(_) | RaftMessage::Installed(_))
     }
 

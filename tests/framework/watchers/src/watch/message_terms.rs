@@ -39,7 +39,7 @@ const IN_THE_MAKING: Duration = Duration::from_millis(100);
 
 /// The watcher that checks each outgoing message against the terms that its sender has sent and received.
 #[derive(Debug, Default)]
-pub struct Terms {
+pub(crate) struct Terms {
     servers: ServerMap<ServerTerms>,
 }
 

@@ -20,7 +20,7 @@ use testbed::check::{Code, Finding};
 
 /// The watcher that reports a second vote in one term. It remembers each server's vote in each term.
 #[derive(Debug, Default)]
-pub struct OneVotePerTerm {
+pub(crate) struct OneVotePerTerm {
     votes: BTreeMap<(ServerId, Term), Vote>,
     /// For each server, the last case in which it entered a new term without clearing `voted_for`: that term, and the
     /// old candidate. This does not count as a vote in the new term unless the server sends it in a message.
@@ -167,7 +167,7 @@ mod tests {
     use crate::watch::RaftMessage;
     use crate::watch::test_fixtures::message_event;
     use crate::watch::test_fixtures::view_of;
-    use crate::watch::test_fixtures::{Cluster, see};
+    use crate::watch::test_fixtures::{Cluster, rule_id, see};
     use raft_interface::{EntryId, RequestVoteArgs, RequestVoteReply};
     use testbed::check::Rule;
 

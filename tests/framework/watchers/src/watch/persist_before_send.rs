@@ -37,7 +37,7 @@ use testbed::check::{Code, Finding};
 
 /// The watcher that checks that each server has saved what its messages promise, and still has it after a restart.
 #[derive(Debug, Default)]
-pub struct Persisted {
+pub(crate) struct Persisted {
     notes: ServerMap<Notes>,
 }
 
@@ -61,7 +61,7 @@ struct Notes {
 /// A term, vote, entry or snapshot that a server has claimed to have in a message, and must therefore still have after
 /// a crash.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Promise {
+pub(crate) enum Promise {
     /// The server has reached this term.
     Term(Term),
     /// The server has voted for this candidate in this term.
@@ -75,10 +75,6 @@ pub enum Promise {
 impl Promise {
     /// Returns what a message obliges its sender to have saved on disk: its term, and any vote, entry or snapshot that
     /// it confirms.
-    pub fn of(model: &ClusterModel, event: &MessageEvent<'_>) -> Vec<Self> {
-        Self::made_by(model, event).collect()
-    }
-
     pub(super) fn made_by(model: &ClusterModel, event: &MessageEvent<'_>) -> impl Iterator<Item = Self> + use<> {
         let confirmed = model.confirmed_by(event);
         let more = match (event.payload, confirmed) {

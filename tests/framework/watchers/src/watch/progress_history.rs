@@ -18,7 +18,7 @@ const CARRIERS_KEPT: usize = 64;
 
 /// The history of a cluster's elections and replication, from which a lack of progress is explained.
 #[derive(Debug, Default)]
-pub struct Liveness {
+pub(crate) struct Liveness {
     /// For each term, the time and the sender of the first message from its leader.
     pub(super) led: BTreeMap<Term, (Duration, ServerId)>,
     pub(super) candidacies: Candidacies,
@@ -71,7 +71,7 @@ pub(super) struct CatchUp {
 
 impl Liveness {
     /// Forgets a server's sent messages and its indexes when it starts or restarts.
-    pub fn begin_life(&mut self, server: ServerId) {
+    pub(crate) fn begin_life(&mut self, server: ServerId) {
         self.catch_ups.remove_if(|(leader, _)| leader == server);
         self.sent.remove_if(|(leader, _)| leader == server);
         self.carriers.remove_if(|(leader, _)| leader == server);
@@ -81,7 +81,7 @@ impl Liveness {
 
     /// Updates the history of a server's indexes from a view that it has published.
     #[inline]
-    pub fn observe(&mut self, moment: Duration, view: &View) {
+    pub(crate) fn observe(&mut self, moment: Duration, view: &View) {
         let indexes = self.indexes.or_default(view.server);
         let since = |model: (Index, Duration), now: Index| if model.0 == now { model } else { (now, moment) };
         indexes.last = since(indexes.last, view.last.index);
@@ -92,7 +92,7 @@ impl Liveness {
 
     /// Updates the history of elections and replication from a message that is sent or delivered.
     #[inline]
-    pub fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
+    pub(crate) fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         let MessageEvent { at, from, to, call, .. } = *event;
         self.candidacies.hear(model, event);
         match event.payload {

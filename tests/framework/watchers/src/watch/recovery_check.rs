@@ -61,7 +61,7 @@ const OVERWRITTEN: &str = "a restart overwrites the saved state";
 
 /// The watcher that starts servers from copies of disks, at sampled messages and syncs, to check what they have saved.
 #[derive(Debug, Default)]
-pub struct RecoveryCheck {
+pub(crate) struct RecoveryCheck {
     servers: usize,
     settings: Settings,
     /// True if every message and sync gets a trial restart until `THOROUGH_COST` is spent, instead of a sample.
@@ -188,7 +188,7 @@ impl Watcher for RecoveryCheck {
 
 impl RecoveryCheck {
     /// Creates the watcher for this number of servers with these settings. `seed` chooses the server to check.
-    pub fn new(servers: usize, settings: Settings, seed: u64) -> Self {
+    pub(crate) fn new(servers: usize, settings: Settings, seed: u64) -> Self {
         let mut draws = Stream::new(seed, "shadow", 0, 0);
         let scale = draws.below(SYNCS_LOG2_MAX);
         Self {

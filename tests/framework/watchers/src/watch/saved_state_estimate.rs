@@ -8,16 +8,16 @@ use crate::model::{Log, item_after};
 /// An estimate of the term, vote, snapshot and log on a server's disk: the last state that the server published before
 /// a sync. The disk may hold less than this, but not more.
 #[derive(Clone, Default, Debug)]
-pub struct OnDisk {
+pub(crate) struct OnDisk {
     /// The server's term as of its last disk sync, which is the highest term that it can have saved.
-    pub term: Term,
+    pub(crate) term: Term,
     /// The server's vote in `term` as of its last disk sync, which it may therefore have saved.
-    pub voted_for: Option<ServerId>,
+    pub(crate) voted_for: Option<ServerId>,
     /// The index and term of the last entry in the server's snapshot, as of its last disk sync.
-    pub base: EntryId,
+    pub(crate) base: EntryId,
     /// The sequence number of the published view from which this estimate of the disk was taken. The server can have
     /// saved nothing newer.
-    pub view: u64,
+    pub(crate) view: u64,
     /// The log index up to which the estimated log on disk equals the server's in-memory log. Any later entries on disk
     /// are in `tail`.
     pub(super) agrees_to: Index,
@@ -40,7 +40,7 @@ impl OnDisk {
     }
 
     /// Returns true if the disk may have an entry with this index and term. `log` is the server's in-memory log.
-    pub fn contains(&self, log: &Log, id: EntryId) -> bool {
+    pub(crate) fn contains(&self, log: &Log, id: EntryId) -> bool {
         if id.index <= self.base.index {
             return true; // The snapshot covers the entry.
         }
@@ -51,7 +51,7 @@ impl OnDisk {
     }
 
     /// The last entry that the disk may have.
-    pub fn last(&self, log: &Log) -> EntryId {
+    pub(crate) fn last(&self, log: &Log) -> EntryId {
         match self.tail.last() {
             Some(entry) => EntryId { term: entry.term, index: self.agrees_to + self.tail.len() as Index },
             // The saved log's last entry has been compacted into an unsynced snapshot, so use the snapshot's end.

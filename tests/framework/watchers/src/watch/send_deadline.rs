@@ -33,7 +33,7 @@ fn allowed_delay(model: &ClusterModel) -> Duration {
 
 /// The watcher that reports a leader that is late in sending its first heartbeats or new entries.
 #[derive(Debug, Default)]
-pub struct SendDeadline {
+pub(crate) struct SendDeadline {
     /// The election wins and new entries that leaders still have to send to their peers. At most one is tracked for
     /// each leader at a time.
     due: Vec<News>,

@@ -21,41 +21,41 @@ pub struct Server {
     /// The server's log, as it last published it.
     pub log: Log,
     /// The next and match index for each peer, as the server last published them.
-    pub progress: Vec<PeerProgress>,
+    pub(crate) progress: Vec<PeerProgress>,
     /// The election deadline that the server last published. `None` if it never has, `Some(None)` if the timer is off.
-    pub timer: Option<Option<Instant>>,
+    pub(crate) timer: Option<Option<Instant>>,
     /// What the server's disk may contain.
-    pub disk: OnDisk,
+    pub(crate) disk: OnDisk,
     /// The server has crashed, and has not been started since.
-    pub is_down: bool,
+    pub(crate) is_down: bool,
     /// How many snapshots the server's service has taken, across all restarts.
-    pub snapshots_made: u64,
+    pub(crate) snapshots_made: u64,
     /// How many views (reports of its state) the server has published since its last start.
-    pub views: u64,
+    pub(crate) views: u64,
     /// True if the server has written and synced its disk since it last published its state. The disk may then already
     /// hold changes of the current critical section that the watchers have not seen yet.
-    pub is_synced: bool,
+    pub(crate) is_synced: bool,
     /// True if the server sent its last message during a critical section, and has published no view since.
     pub(super) is_stale: bool,
     /// True if the server's last disk sync included a write that shortened a file.
-    pub has_trimmed: bool,
+    pub(crate) has_trimmed: bool,
     /// The order of the server's disk writes, relative to its syncs and its published views.
     pub(super) written: Written,
     /// The server's next and match index for each peer when it was last elected.
-    pub elected_with: Vec<PeerProgress>,
+    pub(crate) elected_with: Vec<PeerProgress>,
     /// The highest role (follower, candidate, leader) that the server has published in each term.
     pub(super) roles: BTreeMap<Term, RoleName>,
     /// The last included entry of each snapshot that the server has received.
-    pub snapshots: Vec<EntryId>,
+    pub(crate) snapshots: Vec<EntryId>,
     /// The requests that the server has received and not yet replied to.
-    pub open: Vec<PendingRequest>,
+    pub(crate) open: Vec<PendingRequest>,
     /// The call number of each request in `open`, with the thread on which it arrived. A duplicate has two threads.
     pub(super) handlers: Vec<(u64, ThreadId)>,
     /// The latest AppendEntries requests that the server has rejected in its term. They are remembered because a
     /// follower may buffer such entries, and append them once they fit its log.
-    pub refused: VecDeque<PendingRequest>,
+    pub(crate) refused: VecDeque<PendingRequest>,
     /// For each peer's last AppendEntries reply, the term of the request and whether it succeeded.
-    pub answers: BTreeMap<ServerId, (Term, bool)>,
+    pub(crate) answers: BTreeMap<ServerId, (Term, bool)>,
     /// For each term and peer, the highest log index that the peer has acknowledged in its replies to this server's
     /// requests of that term.
     pub(super) confirmed: BTreeMap<(Term, ServerId), Index>,
@@ -100,20 +100,20 @@ pub struct LastView {
 
 /// The difference between the state that a server has just published and its previous one.
 #[derive(Clone, Default, Debug)]
-pub struct ViewDiff {
+pub(crate) struct ViewDiff {
     /// The state that the server published before, or `None` if this is the first one since its last start.
-    pub before: Option<LastView>,
+    pub(crate) before: Option<LastView>,
     /// The term and index at which the server's snapshot ended before this change of state.
-    pub base_before: EntryId,
+    pub(crate) base_before: EntryId,
     /// The entries that were removed from the log, other than by compaction, and the index of the first one.
-    pub removed: Option<(Index, Vec<Shown>)>,
+    pub(crate) removed: Option<(Index, Vec<Shown>)>,
     /// The term of the entry at which the new snapshot ends, according to the server's log before this change. It is
     /// `None` if that log did not have the index.
-    pub was_at_base: Option<Term>,
+    pub(crate) was_at_base: Option<Term>,
     /// The last index of the log prefix that this change left untouched.
-    pub kept_to: Index,
+    pub(crate) kept_to: Index,
     /// The server's next and match index for each peer, in the previously published state.
-    pub progress_before: Vec<PeerProgress>,
+    pub(crate) progress_before: Vec<PeerProgress>,
 }
 
 impl LastView {
@@ -123,7 +123,7 @@ impl LastView {
     }
 
     /// Returns true if the server is the leader of `term`.
-    pub fn leads(&self, term: Term) -> bool {
+    pub(crate) fn leads(&self, term: Term) -> bool {
         (self.role, self.term) == (RoleName::Leader, term)
     }
 }
@@ -159,17 +159,17 @@ impl Server {
     }
 
     /// True if the server's disk may have exactly this entry.
-    pub fn has_on_disk(&self, id: EntryId) -> bool {
+    pub(crate) fn has_on_disk(&self, id: EntryId) -> bool {
         self.disk.contains(&self.log, id)
     }
 
     /// Returns the last log entry that may be on the server's disk.
-    pub fn last_on_disk(&self) -> EntryId {
+    pub(crate) fn last_on_disk(&self) -> EntryId {
         self.disk.last(&self.log)
     }
 
     /// Returns true if the server has published `role`, or a higher role, in `term`.
-    pub fn was(&self, role: RoleName, term: Term) -> bool {
+    pub(crate) fn was(&self, role: RoleName, term: Term) -> bool {
         self.roles.get(&term).is_some_and(|highest| *highest >= role)
     }
 
@@ -183,13 +183,13 @@ impl Server {
     }
 
     /// Returns the highest index that `peer` has confirmed in its replies to requests of `term`.
-    pub fn confirmed(&self, term: Term, peer: ServerId) -> Index {
+    pub(crate) fn confirmed(&self, term: Term, peer: ServerId) -> Index {
         self.confirmed.get(&(term, peer)).copied().unwrap_or(0)
     }
 
     /// Returns the highest log index that `peer` has acknowledged to this server in a term other than `term`, together
     /// with that other term. Only terms that the server has led since its last start count.
-    pub fn confirmed_otherwise(&self, term: Term, peer: ServerId) -> Option<(Term, Index)> {
+    pub(crate) fn confirmed_otherwise(&self, term: Term, peer: ServerId) -> Option<(Term, Index)> {
         let others = self.confirmed.iter().filter(|((asked, by), _)| *asked != term && *by == peer);
         others.map(|((asked, _), index)| (*asked, *index)).max_by_key(|(_, index)| *index)
     }

@@ -24,7 +24,7 @@ const PROMPT: Duration = Duration::from_millis(50);
 
 /// The watcher that reports a server that does not step down after it has received a higher term.
 #[derive(Debug, Default)]
-pub struct StepDown {
+pub(crate) struct StepDown {
     /// The replies with a higher term whose receivers still have to be checked for stepping down, in order of arrival.
     due: VecDeque<HigherTerm>,
 }

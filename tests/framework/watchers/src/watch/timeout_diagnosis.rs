@@ -55,7 +55,7 @@ pub struct Diagnosis {
 
 impl Liveness {
     /// Returns a sentence for the report if the leader has sent nothing to any server for too long (Leaders.1).
-    pub fn why_silent(&self, leader: ServerId, now: Duration) -> Option<String> {
+    pub(crate) fn why_silent(&self, leader: ServerId, now: Duration) -> Option<String> {
         let last = self.sent.iter().filter(|((from, _), _)| *from == leader).map(|(_, when)| *when).max()?;
         (now >= last + SILENT).then(|| format!("it has sent no AppendEntries since {}, not even heartbeats", at(last)))
     }

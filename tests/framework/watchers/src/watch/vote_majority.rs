@@ -29,7 +29,7 @@ const LATELY: Duration = Duration::from_millis(200);
 
 /// Counts each term's votes, and reports a leader without a majority or a candidate that ignores its majority.
 #[derive(Debug, Default)]
-pub struct Quorum {
+pub(crate) struct Quorum {
     /// For each term and candidate, the servers that have sent it their vote, whether or not the vote has arrived.
     votes: BTreeMap<(Term, ServerId), BTreeSet<ServerId>>,
     /// For each term and candidate, the voters whose votes arrived during the candidacy, and when each vote first

@@ -44,7 +44,7 @@ pub fn why(record: &Record, servers: usize, server: usize, field: &str) -> Resul
 }
 
 /// Iterates from the event with the number `last` back along its chain of causes.
-pub fn chain(record: &Record, last: Option<u64>) -> impl Iterator<Item = &Event> {
+pub(crate) fn chain(record: &Record, last: Option<u64>) -> impl Iterator<Item = &Event> {
     let find = |number: Option<u64>| record.event(number?);
     successors(find(last), move |event| find(event.causes.last().copied())).take(CHAIN_MAX)
 }

@@ -50,14 +50,13 @@ mod state_replay;
 pub(crate) mod text_log;
 mod trace;
 
-pub use self::cause_chains::{chain, why};
+pub use self::cause_chains::why;
 pub use self::decode::node_of;
 pub(crate) use self::decode::rewriting::add_fields;
 pub(crate) use self::decode::{
-    Action, Body, Ending, Explanation, Held, Key, LossCause, Message, Promise, Thread, TypedEvent, Wait, What, role_of,
+    Action, Body, Ending, Explanation, Held, Key, LossCause, Message, Promise, Thread, TypedEvent, Wait, What,
     server_id,
 };
-pub use self::descriptions::words;
 pub(crate) use self::links::completion::{LinkChange, add_faults, link_changes};
 pub use self::log_filter::LogFilter;
 #[doc(hidden)]

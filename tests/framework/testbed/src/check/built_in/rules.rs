@@ -143,12 +143,6 @@ impl Rule {
     pub fn summary(self) -> String {
         RuleId::from(self).summary()
     }
-
-    /// Returns the bugs that commonly break the rule, if its page lists any. They are general hints, not a diagnosis of
-    /// a given program.
-    pub fn common_mistakes(self) -> Option<String> {
-        RuleId::from(self).common_mistakes()
-    }
 }
 
 impl std::fmt::Display for Rule {

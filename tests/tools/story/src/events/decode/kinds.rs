@@ -207,7 +207,7 @@ pub(crate) fn server_id(number: u64) -> ServerId {
     ServerId(u32::try_from(number).unwrap_or(u32::MAX))
 }
 
-pub(crate) fn role_of(name: &str) -> RoleName {
+fn role_of(name: &str) -> RoleName {
     let roles = [RoleName::Candidate, RoleName::Leader];
     roles.into_iter().find(|role| role_name(*role) == name).unwrap_or(RoleName::Follower)
 }
