@@ -114,6 +114,8 @@ impl Candidacies {
         let servers = if omits_others { &candidates } else { "servers" };
         let has_unread_calls = model.has_pre_votes || model.other_calls.iter().next().is_some();
         let count = match (late, &meant[..]) {
+            // An election begins with a new term, so these requests belong to none.
+            ([_, ..], _) if late.iter().all(|one| one.term == 0) => "votes were requested only in term 0".to_owned(),
             ([only], _) if omits_others => format!("{servers} started only one election, in term {}", only.term),
             ([only], _) => format!("only one election was started, in term {}", only.term),
             ([_, ..], _) => {

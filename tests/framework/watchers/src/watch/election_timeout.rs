@@ -74,8 +74,8 @@ struct ServerState {
     /// The term of the server's last published candidacy, and the value of `moved` when that candidacy began. A reset
     /// between then and the first RequestVote cannot have delayed the election, so it must not be blamed.
     moved_before_candidacy: Option<(Term, Option<Reset>)>,
-    /// The time at which the server last took part in an RPC that is not in the paper, such as a pre-vote. Such an RPC
-    /// may reset its election timer, so it excuses a later election.
+    /// The time at which the server last received its leader's request, or took part in an RPC that is not in the
+    /// paper, such as a pre-vote. Either may reset its election timer, so it excuses a later election.
     other_call: Duration,
     /// True if the server has received a TimeoutNow since its last election, so that the next may start at any time.
     is_told_to_campaign: bool,
@@ -146,6 +146,8 @@ impl Watcher for ElectionTimeout {
         if diff.before.is_none() {
             // A crash loses any unsaved candidacy, so the server may campaign in the same term again.
             state.last_election = state.last_election.min(view.term);
+            // The timer was set during the start, and not by the critical section that happens to publish it first.
+            state.moved = state.moved.map(|(at, _)| (at, None));
         }
         // The restored vote may have been sent before the restart, so treat granting it again as a repeat.
         if let (None, Some(candidate)) = (diff.before, view.voted_for) {
@@ -161,6 +163,9 @@ impl Watcher for ElectionTimeout {
         state.hears_of_a_term(model, event);
         if !event.leaves {
             state.received = state.received.max(event.term());
+            if event.is_a_leaders() && event.term() >= state.term {
+                state.other_call = event.at; // The server may reset its timer, and then fail to reply.
+            }
             if RequestSummary::read(&event.payload).is_some() {
                 self.arrived.insert(event.call, (event.at, event.term()));
             } else if !state.reasons.is_empty() {

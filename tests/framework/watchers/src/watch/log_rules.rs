@@ -61,7 +61,11 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
     } else {
         (Code::EntriesRemoved, why_not_removable(server, term, first, removed))
     };
-    let entries = if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") };
+    let mut entries = if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") };
+    // If the log has the same entries again, the server may only have understated where its changes begin.
+    if (first..).zip(removed).all(|(index, entry)| server.log.at(index) == Some(*entry)) {
+        entries += " (according to `changed_from` in its `View`)";
+    }
     let mut finding = Finding::of(code, me, moment).term(term).index(first).subject(entries);
     finding.notes.extend(base_move(diff, view));
     Err(finding.detail(format!(": {why}")).evidence([moment]))
@@ -265,6 +269,19 @@ mod tests {
         cluster.ask(S0, S1, payload);
         let diff = cluster.publish(after);
         removes(&cluster.model, &diff, after, cluster.moment).err().and_then(rule_id)
+    }
+
+    #[test]
+    fn the_removal_of_entries_that_are_still_there_is_attributed_to_the_view() {
+        let mut cluster = Cluster::new(2);
+        let leader = view(S0, 1, &[1, 1]).leads();
+        cluster.publish(&leader);
+        let mut subject = |after: View| {
+            let diff = cluster.model.take(cluster.moment, &after);
+            removes(&cluster.model, &diff, &after, cluster.moment).expect_err("it leads").subject
+        };
+        assert!(subject(view(S0, 1, &[1, 1, 1]).leads()).contains("`changed_from`"));
+        assert!(!subject(view(S0, 1, &[1]).leads()).contains("`changed_from`"));
     }
 
     #[test]

@@ -310,9 +310,7 @@ impl CatchUp {
         let (log, other, since) = (&model.server(leader).log, &model.server(peer).log, at(since));
         if !rejected {
             let (taken, left) = (last.index - first.index, log.last().index - last.index);
-            return format!(
-                "{peer} has accepted {taken} entries in {times} AppendEntries since {since}, with {left} remaining"
-            );
+            return format!("{peer} has accepted {taken} entries in {times} AppendEntries, with {left} remaining");
         }
         if times == 1 {
             let last = of_term(last);

@@ -6,6 +6,7 @@
 use grading::check::Code;
 
 use super::{Hop, Walk, Weight, back};
+use crate::Origin;
 use crate::events::What::{self, Boot, Restart};
 use crate::events::{Action, Event, Key};
 
@@ -60,7 +61,7 @@ impl<'a> Walk<'a> {
         match self.run.section_before(send) {
             Some(section) if send.at == self.run.end.at && section.thread == send.thread => Some(Hop::AsReported),
             Some(section) => self.mark(section, "the last critical section before the request is sent"),
-            None => self.suspect("the code that builds this request"),
+            None => Some(Hop::Stop(Origin::unknown(None))),
         }
     }
 

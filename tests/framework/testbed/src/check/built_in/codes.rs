@@ -154,8 +154,8 @@ codes! {
     EntriesRemoved = "entries-removed", Some(Rule::AppendEntries3), Safety, Safety,
         "{node} removed {subject} from its log[ at {at}]";
     EntriesNotAppended = "entries-not-appended", Some(Rule::AppendEntries4), Safety, Safety,
-        "{node} accepted entry {index} of term {expected} from {peer}[ at {at}]|, but |its log still ended at \
-         index {actual}";
+        "{node} accepted entry {index} of term {expected} from {peer}[ at {at}]|, but |its `View` implies that \
+         its log ended at index {actual}";
     EntryNotSent = "entry-not-sent", Some(Rule::AppendEntries4), Safety, Safety,
         NEW_ENTRY;
     CommitPastLog = "commit-past-log", Some(Rule::AppendEntries5), Safety, Safety,

@@ -1,7 +1,7 @@
 //! Tests when an election counts as too early or too late.
 
 use super::*;
-use crate::watch::test_fixtures::{message_event, view_of};
+use crate::watch::test_fixtures::{append, message_event, view_of};
 use raft_interface::{AppendEntriesReply, EntryId, RequestVoteArgs, RequestVoteReply};
 
 /// One action of server S0 in a test script. The first field, if any, is its time in milliseconds.
@@ -30,6 +30,8 @@ enum Event {
     Answer(u64, Term),
     /// S0 receives an AppendEntries and replies. The fields are the time, the request's term and the reply's term.
     Heard(u64, Term, Term),
+    /// S0 receives an AppendEntries, and never replies. The fields are the time and the request's term.
+    Unanswered(u64, Term),
     /// S0 receives a RequestVote from S2, and rejects it. The fields are the time and the request's term.
     Other(u64, Term),
     /// S0 answers a RequestVote from S1. The fields are the time, the request's term, and whether S0 grants it.
@@ -99,6 +101,10 @@ fn judged(steps: &[Event]) -> Result<(), Finding> {
                 watcher.hear(&model, &at(millis, message_event(1, 0, false, RaftMessage::AppendEntries(&args))))?;
                 watcher.hear(&model, &at(millis, message_event(0, 1, true, RaftMessage::Appended(&reply))))?;
             }
+            Event::Unanswered(millis, term) => {
+                let args = append(term, ServerId(1), EntryId::default(), &[]);
+                watcher.hear(&model, &at(millis, message_event(1, 0, false, RaftMessage::AppendEntries(&args))))?;
+            }
             Other(millis, term) => {
                 let (args, reply) = (asks(term, ServerId(2)), RequestVoteReply { term, granted: false });
                 watcher.hear(&model, &at(millis, message_event(2, 0, false, RaftMessage::RequestVote(&args))))?;
@@ -112,6 +118,14 @@ fn judged(steps: &[Event]) -> Result<(), Finding> {
         }
     }
     Ok(())
+}
+
+#[test]
+fn an_unanswered_heartbeat_may_reset_the_timer_2a() {
+    let after_heartbeat_of =
+        |term| judged(&[Starts(0), Asked(200, 2, true), Event::Unanswered(900, term), Begins(1300, 3)]);
+    assert_eq!(after_heartbeat_of(2), Ok(()));
+    assert_eq!(after_heartbeat_of(1).map_err(|finding| finding.code), Err(Code::ElectionTooLate));
 }
 
 #[test]

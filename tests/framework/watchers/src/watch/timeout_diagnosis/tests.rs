@@ -171,7 +171,7 @@ fn the_progress_of_a_follower_that_catches_up_is_reported_2b() {
     assert!(run.why().1.contains("with prev going from entry 8 of term 1 to entry 5 of"));
     run.replicates(21, id(1, 2), &[1, 1], true);
     run.replicates(22, id(1, 4), &[1, 1], true);
-    let taken = "S2 has accepted 4 entries in 2 AppendEntries since 1.205s, with 3 remaining";
+    let taken = "S2 has accepted 4 entries in 2 AppendEntries, with 3 remaining";
     let most = |index| {
         format!("a majority has stored entry {index} from the current term, but it is not committed (Leaders.4)")
     };

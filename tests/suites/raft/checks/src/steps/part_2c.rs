@@ -230,7 +230,10 @@ fn skips(lab: &Lab) {
     let calls = repair(&cluster, ENTRIES, 2 * ENTRIES);
     let rejected = calls.iter().filter(|call| call.is_answered() && !call.is_accepted() && !call.is_outdated());
     let indexes = std::collections::BTreeSet::from_iter(rejected.clone().map(|call| call.entry.index));
-    let single = indexes.iter().filter(|index| indexes.contains(&(*index + 1))).count();
+    // Reordered requests are also rejected at adjacent indexes, but the leader sends those in ascending order.
+    let first_try = |index| rejected.clone().position(|call| call.entry.index == index);
+    let is_step_back = |index: &&u64| first_try(**index + 1).is_some_and(|above| Some(above) < first_try(**index));
+    let single = indexes.iter().filter(is_step_back).count();
     let tried = indexes.len();
     let seen =
         format!("S0 rejected {tried} different `prev` indexes, and {single} of them were just one below another");
