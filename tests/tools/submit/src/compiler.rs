@@ -200,8 +200,12 @@ mod tests {
     fn a_library_is_passed_with_its_metadata() {
         let artifact = |version: &str, files: &[&str]| {
             let target = serde_json::json!({ "name": "rand", "crate_types": ["lib"] });
-            let line =
-                serde_json::json!({ "package_id": format!("rand@{version}"), "target": target, "filenames": files });
+            let line = serde_json::json!({
+                "package_id": format!("rand@{version}"),
+                "target": target,
+                "profile": { "test": false },
+                "filenames": files,
+            });
             serde_json::from_value(line).unwrap()
         };
         let artifacts =

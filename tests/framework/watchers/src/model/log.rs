@@ -27,7 +27,8 @@ impl Log {
 
     /// Returns the term of the entry at `index`, or `None` if the index is before `base` or past the end of the log.
     pub(crate) fn term_at(&self, index: Index) -> Option<Term> {
-        if index == self.base.index { Some(self.base.term) } else { self.at(index).map(|entry| entry.term) }
+        let of_snapshot = (index == self.base.index).then_some(self.base.term);
+        of_snapshot.or_else(|| self.at(index).map(|entry| entry.term))
     }
 
     /// Returns true if the log has an entry with this index and term. Any index inside the snapshot counts as present.

@@ -51,7 +51,9 @@ fn the_testbed_and_the_tools_name_no_lab_but_raft() {
         let text = String::from_utf8_lossy(&bytes).replace("FNV-1a", "").to_lowercase();
         for line in text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default().lines() {
             let has_part = line.split(|char: char| !char.is_ascii_alphanumeric()).any(|word| parts.contains(&word));
-            if has_part || names.iter().any(|name| line.contains(name)) {
+            // The students' manifests enable the bridge's features by these names.
+            let is_feature = path.starts_with("tests/labs/bridge") && line.contains("cfg!(feature");
+            if !is_feature && (has_part || names.iter().any(|name| line.contains(name))) {
                 found.push(format!("{}: {}", path.display(), line.trim()));
             }
         }
@@ -119,6 +121,10 @@ fn a_course_file_of_version_1_keeps_its_points_and_hands_out_no_solution() {
     // The copy is not a git repository, so its starter also includes untracked files. Ignore those.
     let untracked = sources().untracked.unwrap_or_default();
     made.retain(|path, _| !untracked.contains(path));
+    // The old file's `left_out` also lacks these pages, which contain no solution.
+    for page in ["labsim/docs/inside.md", "labsim/docs/peers.md"] {
+        assert!(made.remove(Path::new(page)).is_some(), "{page}");
+    }
     assert_eq!(Vec::from_iter(made.keys()), Vec::from_iter(expected.keys()));
 }
 

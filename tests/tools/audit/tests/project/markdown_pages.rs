@@ -30,7 +30,7 @@ fn pages_in(files: &Files) -> BTreeMap<PathBuf, String> {
 /// Returns the repository's Markdown pages and the files that they may link to.
 pub(crate) fn repository() -> Files {
     let course = Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
-    let names = course.starter.copied.iter().map(String::as_str).chain(["README.md", ".ci", ".github"]);
+    let names = course.starter.copied.iter().map(String::as_str).chain(["README.md", CHANGELOG, ".ci", ".github"]);
     collect(root(), names).unwrap_or_else(|error| panic!("{error}"))
 }
 
@@ -105,9 +105,7 @@ fn check_links(files: &Files, whose: &str, outlines: &mut Outlines) {
 #[test]
 fn links_lead_somewhere() {
     let outlines = &mut Outlines::default();
-    let mut files = repository();
-    files.extend(collect(root(), [CHANGELOG]).unwrap());
-    check_links(&files, "the repository", outlines);
+    check_links(&repository(), "the repository", outlines);
     let usual = ["", "1a", "1a,1b,3a", "2a", "2a,2b", "2a,2b,2c,2d,2e,3a", "2a,2b,2c,2d,3a,3b", "3a,3b", "3a"];
     for parts in usual.into_iter().chain(["4a,4b,4c", "2a,2b,2c,2d,4a", ALL_PARTS]) {
         let starter = starter(parts);

@@ -29,6 +29,7 @@ const ELSEWHERE: &[&str] = &[
     "rust-toolchain.toml",
     "skeleton.rs",
     "submission_metadata.yml",
+    "tests/CHANGELOG.md",
     "tests/bugs",
     "tests/habits",
     "tests/handed-out.txt",
