@@ -35,7 +35,7 @@ pub struct Starter {
 impl Starter {
     /// Assembles a workspace in which the student writes the lab parts in `names`, such as `2a`. A crate that these
     /// parts only depend on is included with its solution. An unneeded crate is omitted if the tests can be built
-    /// without it. A [solution piece](SolutionPiece) is included only if a skeleton or a solved crate uses it.
+    /// without it. A solution piece is included only if a skeleton or a solved crate uses it.
     ///
     /// # Errors
     ///
