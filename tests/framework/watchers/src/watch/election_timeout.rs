@@ -74,9 +74,12 @@ struct ServerState {
     /// The term of the server's last published candidacy, and the value of `moved` when that candidacy began. A reset
     /// between then and the first RequestVote cannot have delayed the election, so it must not be blamed.
     moved_before_candidacy: Option<(Term, Option<Reset>)>,
-    /// The time at which the server last received its leader's request, or took part in an RPC that is not in the
-    /// paper, such as a pre-vote. Either may reset its election timer, so it excuses a later election.
+    /// The time at which the server last took part in an RPC that is not in the paper, such as a pre-vote. Such an RPC
+    /// may reset its election timer, so it excuses a later election.
     other_call: Duration,
+    /// The time at which a leader's request last arrived, or zero if the server has answered a leader since. The server
+    /// may have reset its timer without replying.
+    unanswered: Duration,
     /// True if the server has received a TimeoutNow since its last election, so that the next may start at any time.
     is_told_to_campaign: bool,
     /// The time and the critical section in which the server last adopted a higher term as a follower. A late election
@@ -164,7 +167,7 @@ impl Watcher for ElectionTimeout {
         if !event.leaves {
             state.received = state.received.max(event.term());
             if event.is_a_leaders() && event.term() >= state.term {
-                state.other_call = event.at; // The server may reset its timer, and then fail to reply.
+                state.unanswered = event.at;
             }
             if RequestSummary::read(&event.payload).is_some() {
                 self.arrived.insert(event.call, (event.at, event.term()));
@@ -187,7 +190,10 @@ impl Watcher for ElectionTimeout {
                 return Ok(());
             }
             RaftMessage::Vote(_) => ("it granted a vote", model.vote(event)),
-            RaftMessage::Appended(_) | RaftMessage::Installed(_) => ("it heard from its leader", None),
+            RaftMessage::Appended(_) | RaftMessage::Installed(_) => {
+                state.unanswered = Duration::ZERO;
+                ("it heard from its leader", None)
+            }
         };
         // Only replies remove a call from `arrived`: a deferred request's sending may be checked after its arrival.
         let arrived = self.arrived.remove(&event.call);
@@ -323,7 +329,7 @@ impl ServerState {
         );
         let may_be_early = std::mem::take(&mut self.is_told_to_campaign);
         let Some(last) = last else { return Ok(()) };
-        let until = last.until.max(self.other_call);
+        let until = last.until.max(self.other_call).max(self.unanswered);
         let (longest, shortest) = (moment.saturating_sub(last.since), moment.saturating_sub(until));
         let is_late = shortest > timeout.end + LATE + slack;
         let (code, reported, limit) = if !may_be_early && longest + EARLY + slack < timeout.start {

@@ -99,8 +99,9 @@ fn the_index_of_the_repository_and_of_a_starter_lists_each_page() {
         let listed = BTreeSet::from_iter(index.lines().filter_map(index_row).map(|(_, page)| page));
         Vec::from_iter(files.keys().filter(|path| is_page(path) && !listed.contains(*path)).cloned())
     };
-    // The index need not list the pages in `labs`, because starters and the book add those rows automatically.
+    // The index need not list the pages in `labs` or the changelog, because starters and the book add those rows.
     let mut files = repository();
+    files.remove(Path::new(starter::CHANGELOG));
     files.retain(|path, _| !path.starts_with("labs") && !path.starts_with("tests/starter"));
     assert_eq!(unlisted(&files), [Path::new(INDEX)]);
     for parts in ["", "tk"] {
