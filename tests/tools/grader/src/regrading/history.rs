@@ -24,6 +24,8 @@ pub(super) struct Record {
     pub(super) has_secret_seeds: bool,
     /// True if this is the student's latest grade in its journal.
     pub(super) is_current: bool,
+    /// True if the student still belonged to this journal's shard when that shard was last graded.
+    pub(super) is_in_own_shard: bool,
 }
 
 impl History {
@@ -31,10 +33,12 @@ impl History {
         let mut records = Vec::new();
         for (_, path) in if out.is_dir() { journal::find(out)? } else { Vec::new() } {
             let journal::Contents { header: Some(header), history, .. } = journal::read(&path)? else { continue };
+            let own_keys = BTreeSet::from_iter(header.own_keys());
             let mut seen = BTreeSet::new();
             for entry in history.iter().rev() {
                 let marks = entry.grade.submission.marks();
-                records.push(Record::new(entry, &header.assignment, marks.is_disjoint(&seen)));
+                let is_in_own_shard = own_keys.contains(&entry.grade.submission.key);
+                records.push(Record::new(entry, &header.assignment, marks.is_disjoint(&seen), is_in_own_shard));
                 seen.extend(marks);
             }
         }
@@ -49,7 +53,7 @@ impl History {
 }
 
 impl Record {
-    fn new(entry: &Entry, assignment: &Assignment, is_current: bool) -> Self {
+    fn new(entry: &Entry, assignment: &Assignment, is_current: bool, is_in_own_shard: bool) -> Self {
         Self {
             identity: entry.grade.submission.clone(),
             sources: entry.sources_digest().to_owned(),
@@ -60,6 +64,7 @@ impl Record {
             is_final: !entry.grade.is_open(),
             has_secret_seeds: assignment.first_seed != 0,
             is_current,
+            is_in_own_shard,
         }
     }
 

@@ -91,16 +91,21 @@ impl Regrading<'_> {
         let is_for_upload = |record: &&Record| record.is_for(&upload.identity, &upload_digest, &repair_digest);
         // The uploads that this same repair has replaced are the best evidence, followed by any graded upload.
         let of_repair = records.iter().filter(|record| record.sources == repair_digest).filter_map(is_for_upload).max();
-        match of_repair.or_else(|| records.iter().filter_map(is_for_upload).max()) {
-            Some(is_known_upload) => !is_known_upload,
+        if let Some(has_replaced_upload) = of_repair {
+            return !has_replaced_upload;
+        }
+        match records.iter().filter_map(is_for_upload).max() {
+            Some(is_known_upload) => !is_known_upload || repair.seems_older_than(upload),
             None => repair.seems_older_than(upload) || repair.replaced.iter().any(|other| self.differ(upload, other)),
         }
     }
 
     /// Compares a submission with the student's current grade.
     fn doubt_about_change(&self, submission: &Submission, records: &[&Record]) -> Option<Doubt> {
-        let current = Vec::from_iter(records.iter().filter(|record| record.is_current));
-        current.first()?;
+        let mut current = Vec::from_iter(records.iter().filter(|record| record.is_current));
+        // A student who has moved to another shard may have a later grade there.
+        let is_in_own_shard = current.iter().map(|record| record.is_in_own_shard).max()?;
+        current.retain(|record| record.is_in_own_shard == is_in_own_shard);
         let digest = self.reader.digest(submission);
         if let Some(record) = current.iter().find(|record| record.has_graded(&digest)) {
             return record.could_fall_under(self.limits).then_some(Doubt::LowerLimits);

@@ -176,6 +176,35 @@ fn a_separate_upload_is_a_repair_unless_it_is_newer() {
 }
 
 #[test]
+fn an_old_repair_is_recognized_after_the_newer_upload_was_graded() {
+    for uploads in UPLOADS {
+        let desk = Desk::new(uploads);
+        desk.postdate(&format!("second/{}/raft/src/lib.rs", uploads[1]));
+        desk.grade("second", Status::Graded);
+        assert_eq!(desk.doubts("second ada"), [Doubt::OldRepair], "{uploads:?}");
+    }
+}
+
+#[test]
+fn a_separate_moodle_upload_is_a_resubmission() {
+    let desk = Desk::new(UPLOADS[1]);
+    desk.grade("first", Status::Graded);
+    assert_eq!(desk.doubts("first second/ada_31_assignsubmission_file"), [Doubt::Resubmission]);
+}
+
+#[test]
+fn a_grade_in_a_students_former_shard_is_not_current() {
+    let desk = Desk::new(UPLOADS[0]);
+    let journal = desk.path("shard-1-of-1.ndjson");
+    desk.grade("first", Status::Graded);
+    std::fs::rename(&journal, desk.path("shard-2-of-2.ndjson")).unwrap();
+    desk.grade("first ada", Status::Graded);
+    let class = format!(r#""class":["{}"]"#, desk.find("first").identity.key);
+    std::fs::write(&journal, std::fs::read_to_string(&journal).unwrap().replace(r#""class":[]"#, &class)).unwrap();
+    assert_eq!(desk.doubts("first"), [Doubt::OmittedRepair]);
+}
+
+#[test]
 fn an_older_download_does_not_replace_a_newer_one() {
     for uploads in [UPLOADS[0], UPLOADS[2]] {
         let desk = Desk { first_seed: 0, ..Desk::new(uploads) };

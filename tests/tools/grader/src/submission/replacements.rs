@@ -64,8 +64,9 @@ fn rank(submission: &Submission) -> (bool, Option<u128>) {
 }
 
 fn replacing(winner: Submission, loser: Submission) -> Submission {
-    // A separate argument is a repair unless the platform's IDs show that it is a later upload.
-    let is_repair = winner.is_named && !loser.is_named && winner.number() <= loser.number();
+    // A separate argument is a repair only if the platform's IDs show that it is not a later upload.
+    let is_not_later = winner.number().is_some() && winner.number() <= loser.number();
+    let is_repair = winner.is_named && !loser.is_named && is_not_later;
     superseding(winner, loser, is_repair)
 }
 
