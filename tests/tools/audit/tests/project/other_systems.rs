@@ -18,7 +18,8 @@ use super::starter::{Workspace, starter};
 fn repository() -> Files {
     let course = Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
     let mut files =
-        collect(root(), course.starter.copied.iter().map(String::as_str).chain([".gitattributes"])).unwrap();
+        collect(root(), course.starter.copied.iter().map(String::as_str).chain([".gitattributes", starter::CHANGELOG]))
+            .unwrap();
     let untracked = Sources::read(root()).unwrap().untracked.unwrap_or_default();
     files.retain(|path, _| !untracked.contains(path));
     files
