@@ -68,7 +68,6 @@ const PHASES: [(&str, Phase); 4] = [
 
 /// An error in a scenario file. It prints as `line 3: MESSAGE`, followed by that line of the file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ParseError {
     /// The 1-based line number of the error, or 0 if the error applies to the whole file.
     pub line: usize,

@@ -6,7 +6,6 @@ use crate::{Action, Step};
 
 /// The contents of a scenario file. `Display` writes the file's text, and `str::parse` reads it back.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct Script {
     /// The name of the test that the steps are added to. If it is `None`, the script starts its own cluster.
     pub test: Option<String>,

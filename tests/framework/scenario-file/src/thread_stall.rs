@@ -6,7 +6,6 @@ use crate::Target;
 
 /// Stops threads of a server just after an unlock, while its other threads keep running.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ThreadStall {
     /// The threads that stall.
     pub threads: Threads,
@@ -30,7 +29,6 @@ impl ThreadStall {
 
 /// The threads that a [`ThreadStall`] stops.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Threads {
     /// The next thread that releases a lock.
     Next,
@@ -44,7 +42,6 @@ pub enum Threads {
 
 /// A part of a server's state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum StateField {
     /// The current term.
     Term,

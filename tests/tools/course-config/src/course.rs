@@ -20,7 +20,6 @@ const KEYS: [&str; 6] = ["version", "points", "seeds", "part", "hand_in", "start
 
 /// The configuration of a course, from `course.toml`. Missing tables take their values from `defaults.toml`.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
-#[non_exhaustive]
 pub struct Course {
     /// The grading penalties for warnings and safety violations.
     #[serde(default, rename = "points")]
@@ -45,7 +44,6 @@ pub struct Course {
 /// The grading penalties for warnings and safety violations, in per cent of a lab part's points.
 #[derive(Clone, Copy, PartialEq, Debug, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Weights {
     /// The deduction for each rule that triggers a warning, in per cent of the lab part's points.
     pub warning_percent: f64,
@@ -62,7 +60,6 @@ pub struct Weights {
 /// The numbers of seeds with which grading runs the tests.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Seeds {
     /// The number of seeds for an ordinary test.
     #[serde(default = "default_ordinary_seeds")]
@@ -86,7 +83,6 @@ impl Seeds {
 /// Restrictions on what a submission may use and contain. A submission consists of each student crate's `src` folder.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct SubmissionRules {
     /// The entries of `[workspace.dependencies]` that students may add to the dependencies listed in the starter.
     pub dependencies: Vec<String>,
@@ -102,7 +98,6 @@ impl SubmissionRules {
 /// The files of the repository that go into a starter, which is the workspace that students are given.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct StarterFiles {
     /// The files and folders that are copied into the students' workspace.
     pub copied: Vec<String>,

@@ -22,7 +22,6 @@ pub fn task(handout: &str, number: u32) -> Option<(usize, String)> {
 
 /// The first task of the part that a student starts with.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct FirstTask {
     /// One or two sentences that name the part and, if it is optional, explain how to skip it.
     pub introduction: String,

@@ -14,7 +14,6 @@ const VERSION: u32 = 1;
 /// The manifest of a lab. Its paths are relative to the workspace root.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Lab {
     /// The folder that contains the manifest.
     #[serde(skip)]
@@ -45,7 +44,6 @@ pub struct Lab {
 /// The name that another course uses for a part.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Alias {
     /// The name in the other course.
     pub name: String,
@@ -58,7 +56,6 @@ pub struct Alias {
 /// Files that are copied from one folder to another, such as from a solution to its skeleton.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CopiedFiles {
     /// The folder of the originals.
     pub from: String,
@@ -71,7 +68,6 @@ pub struct CopiedFiles {
 /// An alternative solution that can replace one crate of the reference solution.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct OtherSolution {
     /// The program's name in the output of `lab habits`.
     pub name: String,

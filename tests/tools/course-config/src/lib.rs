@@ -19,7 +19,6 @@ mod lab;
 pub mod layout;
 mod migration;
 mod name_hints;
-#[doc(hidden)]
 pub mod own_tests;
 mod part;
 pub mod progress;
@@ -31,7 +30,6 @@ mod unsafe_words;
 mod workspace;
 
 pub use self::course::{COURSE_FILE, Course, Seeds, StarterFiles, SubmissionRules, Weights};
-#[doc(hidden)]
 pub use self::dependencies::tracing_features;
 pub use self::lab::{Alias, CopiedFiles, Lab, OtherSolution};
 pub use self::migration::present_path;
@@ -40,9 +38,7 @@ pub use self::shard::Shard;
 pub use self::stub_message::part_of_stub;
 pub use self::test_list::TestList;
 pub use self::unsafe_words::without_unsafe_words;
-#[doc(hidden)]
-pub use self::workspace::solved_parts;
-pub use self::workspace::{Metadata, workspace_around};
+pub use self::workspace::{Metadata, solved_parts, workspace_around};
 
 /// Reads and parses the file at `path`, passing `None` to `parse` if the file is missing. Errors include the path.
 fn read<T>(path: &std::path::Path, parse: impl FnOnce(Option<&[u8]>) -> Result<T, String>) -> Result<T, String> {

@@ -17,7 +17,6 @@ impl Course {
     /// name. Case is ignored.
     ///
     /// `parts` are the parts of the workspace at `root`. `command` is the test command, such as `cargo test`.
-    #[doc(hidden)]
     pub fn name_hint(&self, root: &Path, name: &str, parts: &[&str], command: &str) -> Option<String> {
         let name = name.to_lowercase();
         let mut lines = Vec::new();

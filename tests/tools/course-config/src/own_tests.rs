@@ -23,7 +23,6 @@ const GENERATED: &str = "$";
 
 /// A test program that may contain tests written by the student.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct TestTarget {
     /// The arguments that select the program for `cargo test`, such as `--package=raft` and `--lib`.
     pub selection: [String; 2],

@@ -8,7 +8,6 @@ use serde::Deserialize;
 /// One assignment of a course, such as 2A, with its handout and its tests.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Part {
     /// The lab part's name, such as `2a`, which is also the suffix of its tests' names.
     pub name: String,

@@ -9,7 +9,6 @@ const COUNT_MAX: u32 = 100_000;
 /// One of several equal shares of a job. It is written `I/N`, where `I` counts from 1.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
-#[non_exhaustive]
 pub struct Shard {
     /// The number of this shard, from 1 to `count`.
     pub number: u32,

@@ -4,7 +4,6 @@ use std::path::Path;
 
 /// The contents of the generated file. It may lack tests that were added to the course after it was generated.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct TestList(String);
 
 impl TestList {

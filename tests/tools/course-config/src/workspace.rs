@@ -15,7 +15,6 @@ pub fn workspace_around(folder: &Path) -> Option<PathBuf> {
 /// The table `[workspace.metadata.raftlab]` of a workspace's `Cargo.toml`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Metadata {
     /// The version of the handout that the student received. Only an update reads it, to tell whether scores may fall.
     pub handout: Option<i64>,

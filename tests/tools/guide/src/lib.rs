@@ -38,7 +38,6 @@ use workspace_features as _;
 
 pub use self::markdown::plain_text;
 pub use self::next::{Hint, Next};
-#[doc(hidden)]
 pub use self::running_program::move_aside as move_running_program_aside;
 pub use self::watch::Watch;
 

@@ -46,7 +46,6 @@ pub fn build_options(program: &Path) -> Option<Vec<OsString>> {
 
 /// A line of `cargo --message-format json` about a target that was compiled or found up to date.
 #[derive(Debug, Deserialize)]
-#[non_exhaustive]
 pub struct Artifact {
     /// The package's identifier. It ends with the version, after `#` or `@`.
     pub package_id: String,
@@ -61,7 +60,6 @@ pub struct Artifact {
 
 /// The settings of one compilation.
 #[derive(Debug, Deserialize)]
-#[non_exhaustive]
 pub struct Profile {
     /// True if the target was built as a test executable.
     pub test: bool,
@@ -69,7 +67,6 @@ pub struct Profile {
 
 /// A target of a package, such as its library.
 #[derive(Debug, Deserialize)]
-#[non_exhaustive]
 pub struct Target {
     /// The name of the target.
     pub name: String,
@@ -85,7 +82,6 @@ impl Artifact {
 
 /// A line of `cargo --message-format json` with an error or a warning of the compiler.
 #[derive(Debug, Deserialize)]
-#[non_exhaustive]
 pub struct CompilerMessage {
     /// The error or the warning.
     pub message: Diagnostic,
@@ -93,7 +89,6 @@ pub struct CompilerMessage {
 
 /// An error or a warning of the compiler.
 #[derive(Debug, Deserialize)]
-#[non_exhaustive]
 pub struct Diagnostic {
     /// The severity, such as `warning`, `error` or `error: internal compiler error`.
     pub level: String,

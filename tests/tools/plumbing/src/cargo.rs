@@ -7,7 +7,6 @@ use std::process::{Command, ExitCode};
 
 /// One of the binaries that implement the subcommands of `lab`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Program {
     /// The folder of its package, relative to the workspace root.
     pub folder: &'static str,
@@ -73,14 +72,12 @@ pub fn unstarted(error: io::Error) -> String {
 }
 
 /// Replaces this process with `command`.
-#[doc(hidden)]
 #[cfg(unix)]
 pub fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
     Err(std::os::unix::process::CommandExt::exec(command))
 }
 
 /// Runs `command`, and returns its exit code.
-#[doc(hidden)]
 #[cfg(not(unix))]
 pub fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
     Ok(command.status()?.code().and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from))

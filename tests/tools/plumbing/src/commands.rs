@@ -5,7 +5,6 @@ use crate::cargo::Program;
 
 /// A subcommand of `lab`.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Subcommand {
     /// The program that implements the subcommand.
     pub program: Program,

@@ -24,5 +24,4 @@ pub mod output_file;
 pub mod process_status;
 pub mod run_json;
 pub mod signals;
-#[doc(hidden)]
 pub mod test_arguments;

@@ -13,7 +13,6 @@ const HEAD_BYTES: u64 = 4096;
 
 /// A kind of file that a command writes.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct FileKind {
     name: &'static str,
     is_start: fn(&[u8]) -> bool,

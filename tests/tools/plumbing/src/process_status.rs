@@ -2,7 +2,6 @@
 
 /// The status that Linux reports for a process. All values are zero on other systems, or if the process has exited.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct ProcessStatus {
     /// The resident memory of the process, in KiB.
     pub resident_kib: u64,

@@ -8,7 +8,6 @@ pub const NOT_TRIED: &str = "not-tried";
 
 /// The result of one run. Only the keys that the tools need are included.
 #[derive(Debug, Deserialize)]
-#[non_exhaustive]
 pub struct Run {
     /// The name of the test.
     pub test: String,
@@ -33,7 +32,6 @@ pub struct Run {
 
 /// A failure or a warning. Only the keys that the tools need are included.
 #[derive(Debug, Deserialize)]
-#[non_exhaustive]
 pub struct Finding {
     /// The finding code, such as `two-leaders`.
     pub code: Option<String>,

@@ -5,7 +5,6 @@ const WITH_VALUE: [&str; 7] = ["--color", "--format", "--logfile", "--shuffle-se
 
 /// The command line of a test program.
 #[derive(Clone, Default, Debug)]
-#[non_exhaustive]
 pub struct TestArguments {
     /// The arguments that select tests by name.
     pub filters: Vec<String>,

@@ -7,7 +7,6 @@ use crate::{ALLOW, calls};
 
 /// The kind of host resource that a call accesses.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum Access {
     /// The call creates, changes or removes a file or a folder.
     WriteFile,

@@ -55,7 +55,6 @@ pub enum Kind {
 
 /// One use of std in a source file.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct StdUse {
     /// The facility that is used.
     pub kind: Kind,

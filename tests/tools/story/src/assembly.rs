@@ -31,8 +31,8 @@ impl Story {
         }
     }
 
-    /// Builds the story of `finding` and finds its origin, as [`of_finding`](Self::of_finding) and [`Origin::of`] do.
-    #[doc(hidden)]
+    /// Builds the story of `finding` and finds its origin, which is `None` if the finding's own location is the best
+    /// starting point.
     pub fn with_origin(record: &Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>) {
         let trace = Trace::new(record);
         let model = Model::new(&trace, topology(record, servers));
@@ -42,7 +42,6 @@ impl Story {
 
     /// Like [`with_origin`](Self::with_origin), but also says where the time went. It [completes](crate::events::complete)
     /// the record, and adds the field `is_repetition` to requests that a stall repeats.
-    #[doc(hidden)]
     pub fn for_report(
         record: &mut Record,
         servers: usize,

@@ -59,11 +59,8 @@ pub use self::overview::run_divergence::{diff, first_effect};
 pub use self::rpcs::{explain_call, write_calls};
 use self::story::step;
 pub use self::story::{Fact, Field, LockOrder, NamedLock, Relation, Step, Story, stepped};
-#[doc(hidden)]
 pub use self::time::{TimeAccount, explain_entry};
-#[doc(hidden)]
 pub use self::turns::{ChosenTurn, ChosenTurns, Relevance};
-#[doc(hidden)]
 pub use self::walk::Judgments;
 
 /// Collects the values that share a key. The values of each key keep their order.

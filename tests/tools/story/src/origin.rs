@@ -1,14 +1,9 @@
 //! Defines the origin of a failure, which is the source line that a report marks.
 
-use grading::check::Finding;
-use labsim::record::Record;
 use serde::{Deserialize, Serialize};
-
-use crate::Story;
 
 /// The source location that a report marks as a place to start. The finding's own location becomes secondary.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Origin {
     /// The location as `file:line` or `file:line:column`, or `None` if it is unknown.
     pub place: Option<String>,
@@ -21,16 +16,9 @@ pub struct Origin {
 
 impl Origin {
     /// The label of a line that takes a lock.
-    #[doc(hidden)]
     pub const SECTION: &str = "in the critical section that begins here";
 
-    /// Traces `finding` back through its run. Returns `None` if the finding's own location is the best starting point.
-    pub fn of(record: &Record, servers: usize, finding: &Finding) -> Option<Self> {
-        Story::with_origin(record, servers, finding).1
-    }
-
     /// Creates an origin at `place`.
-    #[doc(hidden)]
     pub fn start(place: &str, label: impl Into<String>, event: Option<u64>) -> Self {
         Self { place: Some(place.to_owned()), label: label.into(), event }
     }

@@ -274,7 +274,7 @@ fn a_finding_and_a_warning_are_read_back_and_each_has_its_own_story() {
     });
     let (mut header, mut file) = (Header { version: events::VERSION, servers: 3, ..Header::default() }, Vec::new());
     header.take(&outcome.record, Some(&fatal));
-    write_ndjson(&header, &outcome.record, &mut file).unwrap();
+    write_ndjson(&header, &header.evidence, &outcome.record, &mut file).unwrap();
     let read = read_ndjson(&file[..]).unwrap();
     assert_eq!((read.finding(), read.warnings()), (Some(fatal.clone()), vec![warning.clone()]));
     let story = |finding| Story::of_finding(&read.record, 3, Some(finding));

@@ -27,7 +27,6 @@ type TurnOf<'t> = &'t dyn Fn(u64) -> Option<u64>;
 
 /// Why a turn is listed, in ascending order of importance.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum Relevance {
     /// It is the latest turn of its kind.
     Idle,
@@ -41,7 +40,6 @@ pub enum Relevance {
 
 /// A turn to list. The same turn may be chosen for several of its events.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct ChosenTurn {
     /// The number of the event for which the turn is chosen.
     pub event: u64,
@@ -53,7 +51,6 @@ pub struct ChosenTurn {
 
 /// The code to list for a failure or a call.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct ChosenTurns {
     /// The turns of the run itself.
     pub turns: Vec<ChosenTurn>,

@@ -46,6 +46,5 @@ fn denial(access: Access) -> &'static str {
         Access::Socket => "does not allow opening sockets",
         Access::Process => "does not allow starting processes",
         Access::Variable => "does not provide environment variables",
-        _ => "blocks a call in your code",
     }
 }

@@ -71,7 +71,8 @@ fn judge(jobs: &[Job], mode: &str) -> Judgments {
         if let Some(step) = judgments.wrong.get_mut(known) {
             let file = format!("{} {} {mode}.log", job.case, job.seed).replace(' ', "-");
             let log = format!("{}/{file}", env!("CARGO_TARGET_TMPDIR"));
-            write_log(LogFormat::Short, &record, &mut BufWriter::new(File::create(&log).unwrap())).unwrap();
+            let mut file = BufWriter::new(File::create(&log).unwrap());
+            write_log(LogFormat::Short, &record, &Default::default(), &mut file).unwrap();
             *step = format!("{mode}, {job}: {step}\n  see {log}");
         }
     }

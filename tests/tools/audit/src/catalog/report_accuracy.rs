@@ -13,7 +13,6 @@ use super::{Edit, make_edits, story_claims};
 /// How accurately a report locates the faulty code.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Accuracy {
     /// The report's main location, its first `-->` line, is in the faulty code.
     Main,
@@ -51,7 +50,6 @@ impl Accuracy {
 
 /// A failure report for a planted bug, with the results of checking it against the bug and the recorded run.
 #[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
 pub struct MeasuredReport {
     /// How accurately the report locates the faulty code.
     pub accuracy: Accuracy,

@@ -12,7 +12,6 @@
 
 /// A requirement or a limit in a handout, or a statement of what the tests check.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Promise {
     /// The path of the handout.
     pub page: String,

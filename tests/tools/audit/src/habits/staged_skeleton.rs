@@ -47,7 +47,6 @@ use crate::catalog::{Edit, header_parser, make_edits, replaced_by};
 
 /// A lab's skeleton, with edits that implement its tasks and edits that add the bugs that its steps mention.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct StagedSkeleton {
     /// The skeleton's source folder, the solution folder that it replaces, and the lab parts that it covers.
     pub program: Program,

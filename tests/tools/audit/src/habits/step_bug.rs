@@ -27,7 +27,6 @@ use crate::catalog::{Edit, header_parser};
 
 /// A bug that a handout or a step mentions, and the edits that add it to a correct program.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct StepBug {
     /// The name of the switch that enables the bug.
     pub name: String,
@@ -43,7 +42,6 @@ pub struct StepBug {
 
 /// How the tests report a bug. This is the `Result` line in the bug's entry.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Detection {
     /// `failure`: a step fails on every seed, and a graded test on at least one of its seeds.
     Failure,

@@ -15,7 +15,6 @@ const WITH_VIEW: &str = "raft";
 
 /// A failing mutant that is drawn for the measurement.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Drawn<'l> {
     /// The list that has the mutant.
     pub list: &'l MutantList,
@@ -27,7 +26,6 @@ pub struct Drawn<'l> {
 
 /// What `lab why --lines` prints for a mutant.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Listing {
     /// The arguments that select the failing run.
     pub run: String,

@@ -136,25 +136,19 @@ fn the_verdict_names_its_assumptions() {
 /// The output of `cargo lab replay --ndjson` is a valid history with all client calls, including long values.
 #[test]
 fn a_recorded_run_is_a_history() {
-    const TEST: &LabTest = &LabTest {
-        name: "long_texts_3a",
-        part: PART_3A,
-        title: "two clients and texts that no line shows whole",
-        points: 0,
-        setup: Setup::reliable(3).key_value(None),
-        must_see: &[],
-        body: |lab| {
-            let all = [0, 1, 2];
-            let other = lab.client(&all, |client| client.append("k", &"'Müller'\n\u{1b}".repeat(20)));
-            lab.with_client(|client| client.append("k", &"x".repeat(61)));
-            lab.finish(other);
-            lab.with_client(|client| (client.get("k"), client.get("\"l\"")));
-        },
-    };
+    /// Two clients write texts that no line shows whole.
+    fn body(lab: &grading::harness::Lab) {
+        let all = [0, 1, 2];
+        let other = lab.client(&all, |client| client.append("k", &"'Müller'\n\u{1b}".repeat(20)));
+        lab.with_client(|client| client.append("k", &"x".repeat(61)));
+        lab.finish(other);
+        lab.with_client(|client| (client.get("k"), client.get("\"l\"")));
+    }
+    const TEST: &LabTest = &grading::suites::test(PART_3A, "long_texts_3a", Setup::reliable(3).key_value(None), body);
     let (report, record) = run_recorded(TEST, 3);
     assert_eq!(report.run.finding(), None);
     let mut text = Vec::new();
-    write_ndjson(&Header { version: 1, ..Header::default() }, &record, &mut text).expect("memory takes it");
+    write_ndjson(&Header { version: 1, ..Header::default() }, &[], &record, &mut text).expect("memory takes it");
     let line = &piped(&text, "--model kv --json").json()[0];
     assert_eq!(json!([line["verdict"], line["operations"], line["keys"]]), json!(["linearizable", 4, 2]));
 

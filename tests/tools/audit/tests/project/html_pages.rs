@@ -128,15 +128,7 @@ fn the_page_of_a_deadlock_has_both_orders() {
         }
         lab.run_for(Duration::from_secs(1));
     }
-    const TEST: &LabTest = &LabTest {
-        name: "deadlock",
-        part: PART_2A,
-        title: "",
-        points: 0,
-        setup: Setup::reliable(3),
-        must_see: &[],
-        body,
-    };
+    const TEST: &LabTest = &grading::suites::test(PART_2A, "deadlock", Setup::reliable(3), body);
     let (report, record) = run_recorded(TEST, 0);
     let orders = &report.story.as_ref().expect("it has failed").lock_orders;
     assert_eq!(orders.iter().map(|order| &*order.thread).collect::<Vec<_>>(), ["ticker", MARKUP]);
@@ -151,15 +143,7 @@ fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
         lab.check_soft_limit(7, 2, "biscuits");
         lab.run_for(Duration::from_millis(200));
     }
-    const TEST: &LabTest = &LabTest {
-        name: "warned",
-        part: PART_2A,
-        title: "",
-        points: 0,
-        setup: Setup::reliable(3),
-        must_see: &[],
-        body,
-    };
+    const TEST: &LabTest = &grading::suites::test(PART_2A, "warned", Setup::reliable(3), body);
     let (report, record) = run_recorded(TEST, 0);
     let mut page = Vec::new();
     write_run_page(&report, &record, &mut page).expect("memory takes it");
@@ -185,15 +169,7 @@ fn the_page_of_a_lab_without_a_script_has_its_events() {
             });
         }
     }
-    const TEST: &LabTest = &LabTest {
-        name: "own_events",
-        part: PART_2A,
-        title: "",
-        points: 0,
-        setup: Setup::reliable(3),
-        must_see: &[],
-        body,
-    };
+    const TEST: &LabTest = &grading::suites::test(PART_2A, "own_events", Setup::reliable(3), body);
     let (report, record) = run_recorded(TEST, 0);
     let mut page = Vec::new();
     write_run_page(&report, &record, &mut page).expect("memory takes it");

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use labsim::record::Record;
-use story::events::{LogFilter, LogFormat, write_filtered_log};
+use story::events::{LogFilter, LogFormat, write_log};
 
 use crate::run::provided_code;
 
@@ -61,7 +61,7 @@ impl Log {
         if record.events.iter().any(provided_code::is_hidden_note) {
             shown.to_mut().events.retain(|event| !provided_code::is_hidden_note(event));
         }
-        print_record(|out| write_filtered_log(format, &shown, filter, out))
+        print_record(|out| write_log(format, &shown, filter, out))
     }
 }
 

@@ -50,7 +50,6 @@ use std::process::ExitCode;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-#[doc(hidden)]
 pub use self::lines::repeat_with_probes;
 use crate::report::{self, Style};
 use crate::run::own_test::{self, OwnTest};

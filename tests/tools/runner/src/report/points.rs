@@ -35,7 +35,6 @@ impl std::fmt::Display for Points {
 
 /// The score of one part of a lab, and why points were lost. All amounts but `of` are tenths of a point.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub(crate) struct PartPoints {
     /// The part of a lab, such as 2A, that this score is for.
     pub part: Part,

@@ -8,7 +8,7 @@ use grading::topology::GroupLayout;
 use labsim::record::Record;
 use plumbing::output_file;
 use serde::Serialize;
-use story::events::{Header, Recorded, VERSION, topology, write_events};
+use story::events::{Header, Recorded, VERSION, topology, write_ndjson};
 use story::{Story, labelled};
 
 use super::extra_notes::scheduler_of;
@@ -59,9 +59,7 @@ struct RunHeader {
 /// Writes a recorded run as JSON lines: one for the header, and one for each event.
 pub(crate) fn write_run_record(report: &Report, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     let header = header(report, record);
-    serde_json::to_writer(&mut *to, &header)?;
-    to.write_all(b"\n")?;
-    write_events(&header.header.evidence, record, to)
+    write_ndjson(&header, &header.header.evidence, record, to)
 }
 
 /// Writes the HTML page of a recorded run.

@@ -14,7 +14,6 @@ use super::result::Run;
 
 /// How a run ends when it continues after violating a Raft safety rule.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub(crate) struct Continuation {
     /// True if the continued run passes, in which case the run keeps its share of the test's points.
     pub passed: bool,

@@ -41,7 +41,6 @@ const GRADED_SEEDS_MAX: u64 = 1_000_000;
 
 /// The result of a search for harm.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct HarmSearch {
     /// The first of the user's selected runs that violates a safety rule, if any.
     pub violating: Option<Job>,

@@ -34,7 +34,6 @@ pub enum Mode {
 /// A whole test, one fault scenario of an adversary test, or a scenario file. It prints as the arguments that select it,
 /// such as `adversary_2b --only 3` or `my.scenario`.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct TestCase {
     /// The test to run, either as a whole or only one of its fault scenarios.
     pub test: &'static LabTest,

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 
 /// The result of searching a part's tests for harm, starting from a run that violated a safety rule.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct PartSearch {
     /// The name of the part, such as `2b`.
     pub part: String,

@@ -25,7 +25,6 @@ use super::variations::Variations;
 
 /// The result of running one test with one seed. A worker process sends a `Run<()>`, because its pool knows the job.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Run<J = Job> {
     /// The test and the seed.
     pub job: J,
@@ -70,7 +69,6 @@ pub enum Outcome {
 
 /// The finding that failed a run, and the evidence for it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Failure {
     /// The finding that failed the run: which check failed, and on what data.
     pub finding: Finding,
@@ -156,7 +154,6 @@ impl ProcessState {
 
 /// The measurements of a run.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Stats {
     /// True if the test ran on OS threads, so that no seed reproduces the run.
     pub is_real: bool,
@@ -303,8 +300,7 @@ impl Run {
 }
 
 /// A run with everything that its report shows.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Report<J = Job> {
     /// The run that is reported. After shrinking, this is the shrunk run.
     pub run: Run<J>,
@@ -315,19 +311,14 @@ pub struct Report<J = Job> {
     /// The events that led to the failure, if the run was recorded.
     pub story: Option<Story>,
     /// Where the failure began, if that is not where it was noticed.
-    #[serde(default)]
     pub(crate) origin: Option<story::Origin>,
     /// Where the time went, if the run was too slow.
-    #[serde(default)]
     pub(crate) account: Option<story::TimeAccount>,
     /// The change to a field of a server's view that the failure is about, if the run was recorded.
-    #[serde(default)]
     pub(crate) change: Option<Change>,
     /// The statement that made that change, if it was found.
-    #[serde(default)]
     pub(crate) statement: Option<Statement>,
     /// The program's own output, if the run was recorded and failed.
-    #[serde(default)]
     pub(crate) transcript: Option<Transcript>,
     /// The path of the run's HTML page, relative to the root of the workspace.
     pub(crate) page: Option<String>,
@@ -340,7 +331,6 @@ pub struct Report<J = Job> {
     /// How the run ended when it was repeated in a fresh process, if that differs from the first result.
     pub(crate) isolated_ending: Option<String>,
     /// True if recording the run would exceed the budget of a report.
-    #[serde(default)]
     pub(crate) is_too_long: bool,
     /// For a swarm test, a scenario file that fails in the same way.
     #[serde(skip)]
@@ -366,7 +356,6 @@ impl Report {
 
 /// The size of a run before it was shrunk.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Original {
     /// When the original run failed.
     pub elapsed: Duration,
@@ -379,24 +368,8 @@ pub struct Original {
 
 impl From<Run> for Report {
     fn from(run: Run) -> Self {
-        Self {
-            run,
-            saved: None,
-            original: None,
-            story: None,
-            page: None,
-            repairs: Vec::new(),
-            symptom: None,
-            isolated_ending: None,
-            is_too_long: false,
-            origin: None,
-            account: None,
-            change: None,
-            statement: None,
-            transcript: None,
-            scenario: None,
-            variations: None,
-        }
+        let empty = Report::<()>::default().with_job(run.job);
+        Self { run, ..empty }
     }
 }
 

@@ -56,7 +56,6 @@ impl ShrinkBudget {
 
 /// The result of shrinking.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct ShrinkResult {
     /// The report of the smallest failing run that was found, with its `.run` file.
     pub report: Report,

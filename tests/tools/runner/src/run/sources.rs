@@ -221,7 +221,6 @@ pub fn listed_packages() -> Vec<(&'static str, usize)> {
 }
 
 /// Returns true if `path` is in the list of source files that was embedded in this program.
-#[doc(hidden)]
 pub fn is_listed(path: &str) -> bool {
     listed_files().any(|name| name == path)
 }

@@ -28,7 +28,6 @@ const SEEDS_OF_ROUNDS: [u64; 3] = [0, 3, 8];
 
 /// A scenario file that fails in the same way as a run of a swarm test.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub(crate) struct SwarmScenario {
     /// The path of the file, relative to the root of the workspace.
     pub path: String,

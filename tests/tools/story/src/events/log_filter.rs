@@ -11,7 +11,6 @@ use super::decode::rewriting;
 
 /// Selects the events that a log shows. The default selects all of them.
 #[derive(Default)]
-#[doc(hidden)]
 pub struct LogFilter {
     nodes: BTreeSet<u64>,
     /// Whether the filter admits each call, by its number. This is `None` if it admits all calls.

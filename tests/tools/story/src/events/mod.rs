@@ -58,15 +58,12 @@ pub(crate) use self::decode::{
     server_id,
 };
 pub(crate) use self::links::completion::{LinkChange, add_faults, link_changes};
-pub use self::log_filter::LogFilter;
-#[doc(hidden)]
-pub use self::log_filter::find_node;
-pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
+pub use self::log_filter::{LogFilter, find_node};
+pub use self::ndjson::{Header, VERSION, write_ndjson};
 pub use self::read::{Recorded, read_ndjson, read_ndjson_header};
 pub(crate) use self::server_groups::GroupRecord;
 pub use self::server_groups::{find_server, topology};
-#[doc(hidden)]
 pub use self::state_replay::{ClusterState, ServerState};
-pub use self::text_log::{LogFormat, write_filtered_log, write_log};
+pub use self::text_log::{LogFormat, write_log};
 pub(crate) use self::trace::{Event, Trace};
 pub use crate::derived_fields::complete;

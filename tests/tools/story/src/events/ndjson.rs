@@ -98,24 +98,15 @@ impl Header {
     }
 }
 
-/// Writes a recorded run as JSON lines: one for the header, and one for each event.
+/// Writes a recorded run as JSON lines: one for the `header`, which is or extends a [`Header`], and one for each event.
+/// The header's [`evidence`](Header::evidence) is added to the causes of the `violation` event.
 ///
 /// # Errors
 ///
 /// Returns any error from writing to `to`.
-pub fn write_ndjson(header: &Header, record: &Record, to: &mut dyn Write) -> io::Result<()> {
+pub fn write_ndjson(header: &impl Serialize, evidence: &[u64], record: &Record, to: &mut dyn Write) -> io::Result<()> {
     serde_json::to_writer(&mut *to, header)?;
     to.write_all(b"\n")?;
-    write_events(&header.evidence, record, to)
-}
-
-/// Writes each event of `record` as a JSON line. `evidence` has the numbers of the events that are
-/// [evidence](Header::evidence) for the failure, and they are added to the causes of the `violation` event.
-///
-/// # Errors
-///
-/// Returns any error from writing to `to`.
-pub fn write_events(evidence: &[u64], record: &Record, to: &mut dyn Write) -> io::Result<()> {
     for event in &record.events {
         let mut event = Cow::Borrowed(event);
         if event.kind == "violation" {

@@ -53,7 +53,6 @@ pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
 }
 
 /// Like [`read_ndjson`], but reads only the header.
-#[doc(hidden)]
 pub fn read_ndjson_header(from: impl BufRead) -> Result<Recorded, String> {
     read_lines(numbered_lines(from).take(1))
 }

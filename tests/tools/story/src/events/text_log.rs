@@ -26,28 +26,13 @@ pub enum LogFormat {
     Short,
 }
 
-/// Writes the events of a run as a text log. It omits timers that had no effect, since a polling thread has thousands.
-/// It also omits preemptions, and the start and end of threads that send or receive messages.
+/// Writes the events that pass `filter` as a text log. It omits timers that had no effect, since a polling thread has
+/// thousands. It also omits preemptions, and the start and end of threads that send or receive messages.
 ///
 /// # Errors
 ///
 /// Returns any error from writing to `to`.
-pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::Result<()> {
-    write_filtered_log(format, record, &LogFilter::default(), to)
-}
-
-/// Like [`write_log`], but writes only the events that pass `filter`.
-///
-/// # Errors
-///
-/// Returns any error from writing to `to`.
-#[doc(hidden)]
-pub fn write_filtered_log(
-    format: LogFormat,
-    record: &Record,
-    filter: &LogFilter,
-    to: &mut dyn Write,
-) -> io::Result<()> {
+pub fn write_log(format: LogFormat, record: &Record, filter: &LogFilter, to: &mut dyn Write) -> io::Result<()> {
     let events = Vec::from_iter(record.events.iter().filter(|event| !TypedEvent::decode(event).is_for_tracing()));
     let leads_on = |event: &&Event| !matches!(event.kind, "timer" | "thread" | "thread_end" | "lock_wait" | "preempt");
     let led_on: BTreeSet<u64> =

@@ -16,7 +16,6 @@ const RESULT_WIDTH: usize = 28;
 /// # Errors
 ///
 /// Returns any error from writing to `to`.
-#[doc(hidden)]
 pub fn write_calls(record: &Record, filter: &LogFilter, to: &mut dyn Write) -> io::Result<()> {
     let trace = Trace::new(record);
     let width = node_width(record);

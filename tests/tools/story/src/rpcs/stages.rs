@@ -19,7 +19,6 @@ const THREAD_WAIT_MIN: Duration = Duration::from_millis(1);
 /// # Errors
 ///
 /// If the record has no such call.
-#[doc(hidden)]
 pub fn explain_call(record: &Record, number: u64) -> Result<String, String> {
     let trace = Trace::new(record);
     let rpcs = Rpcs::new(&trace);

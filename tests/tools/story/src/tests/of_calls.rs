@@ -171,7 +171,7 @@ fn a_wrong_result_of_a_direct_call_is_traced_to_the_section_that_woke_it() {
     run.written.add(0, "fail", 0, &[("provided", Value::List(Vec::new()))]);
     let [begun, ended] = [begun, ended].map(Duration::from_millis);
     let finding = Finding::new(Code::NotLinearizable).evidence([begun, ended]).wrong(WrongFact::Result(ended));
-    assert_eq!(Origin::of(&run.written.record(), 2, &finding).unwrap().event, Some(waker));
+    assert_eq!(Story::with_origin(&run.written.record(), 2, &finding).1.unwrap().event, Some(waker));
 }
 
 #[test]

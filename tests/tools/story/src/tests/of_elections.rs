@@ -75,7 +75,7 @@ fn origin_among_members(voters: &[u32]) -> Origin {
     }
     written.message("send", (0, 1), ("AppendEntries", "request", 9), 0, &fields);
     written.add(0, "fail", 0, &[("provided", Value::List(Vec::new()))]);
-    Origin::of(&written.record(), 6, &finding(Code::TwoLeaders, 0).term(2)).unwrap()
+    Story::with_origin(&written.record(), 6, &finding(Code::TwoLeaders, 0).term(2)).1.unwrap()
 }
 
 #[test]

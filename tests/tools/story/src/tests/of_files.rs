@@ -16,7 +16,7 @@ fn written(version: u32) -> (Record, Vec<u8>) {
     header
         .take(&record, Some(&Violation::new(Kind::Safety, "Leaders.4", "it did").since([record.events[0].at]).into()));
     let mut bytes = Vec::new();
-    write_ndjson(&header, &record, &mut bytes).expect("memory takes it");
+    write_ndjson(&header, &header.evidence, &record, &mut bytes).expect("memory takes it");
     (record, bytes)
 }
 
@@ -160,7 +160,7 @@ fn idle_timers_preemptions_and_the_threads_of_calls_are_left_out() {
     written.add(1, "thread_end", 0, &[]);
     written.add(2, "thread_end", 0, &[]);
     let mut log = Vec::new();
-    write_log(LogFormat::Short, &written.record(), &mut log).expect("memory takes it");
+    write_log(LogFormat::Short, &written.record(), &Default::default(), &mut log).expect("memory takes it");
     let log = String::from_utf8(log).expect("a log is text");
     let numbers: Vec<&str> = log.lines().filter_map(|line| line.split_whitespace().next()).collect();
     assert_eq!(numbers, ["2", "4", "6", "8"], "{log}");

@@ -77,7 +77,7 @@ fn a_snapshot_that_is_never_decoded_is_not_said_to_lose_state() {
 fn a_provided_section_gives_way_to_the_line_that_it_calls() {
     let place = |provided| {
         let (record, finding) = passed_on().0.fail(0, Code::NotLinearizable, provided);
-        Origin::of(&record, 2, &finding).unwrap().place
+        Story::with_origin(&record, 2, &finding).1.unwrap().place
     };
     assert_eq!(place(&["kvraft/replica/src/apply.rs"]).as_deref(), Some(DECODE));
     assert_eq!(place(&["kvraft/replica/src/apply.rs", "kvraft/src/store.rs"]), None);
@@ -91,7 +91,7 @@ fn the_origin_is_unknown_in_an_old_or_incomplete_record() {
         let (mut record, finding) = passed_on().0.fail(0, Code::NotLinearizable, &[]);
         damage(&mut record);
         assert_eq!(
-            Origin::of(&record, 2, &finding),
+            Story::with_origin(&record, 2, &finding).1,
             Some(Origin::unknown(Some("the record of this run is incomplete")))
         );
     }
@@ -165,7 +165,7 @@ fn a_narrated_reply_is_traced_like_the_result_of_a_call() {
         reply.at
     });
     let finding = Finding::new(Code::FrozenShardServed).evidence(moments).wrong(WrongFact::Reply(moments[1]));
-    assert_eq!(Origin::of(&record, 2, &finding).unwrap().event, Some(passed_on().1));
+    assert_eq!(Story::with_origin(&record, 2, &finding).1.unwrap().event, Some(passed_on().1));
 }
 
 #[test]
@@ -176,7 +176,11 @@ fn a_wrong_view_is_the_origin_only_on_a_server_that_the_finding_involves() {
         written.add(server, "log_mismatch", 0, &fields);
         written.add(0, "fail", 0, &[("provided", Value::List(Vec::new()))]);
         let finding = Finding::of(Code::CommitOfOtherEntry, 0_u32, Duration::from_secs(1)).peer(S1).index(1);
-        assert_eq!(Origin::of(&written.record(), 3, &finding).unwrap().place.is_some(), is_involved, "S{server}");
+        assert_eq!(
+            Story::with_origin(&written.record(), 3, &finding).1.unwrap().place.is_some(),
+            is_involved,
+            "S{server}"
+        );
     }
 }
 
@@ -197,6 +201,6 @@ fn a_message_storm_is_marked_at_the_line_that_sends_the_most() {
         written.message("send", (0, 1), ("AppendEntries", "request", call), 0, &[("site", line.into())]);
     }
     written.add(0, "violation", 0, &[("provided", Value::List(Vec::new()))]);
-    let origin = Origin::of(&written.record(), 3, &Finding::new(Code::MessageStorm));
+    let origin = Story::with_origin(&written.record(), 3, &Finding::new(Code::MessageStorm)).1;
     assert_eq!(origin.and_then(|origin| origin.place).as_deref(), Some("raft/src/a.rs:1:1"));
 }

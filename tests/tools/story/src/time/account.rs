@@ -27,7 +27,6 @@ const MARKED_PERCENT: u128 = 25;
 
 /// Says where the time went in a run that was too slow.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct TimeAccount {
     /// What was slow, in which stage, and the waits that took the most time. There are at most five lines.
     pub lines: Vec<String>,

@@ -24,7 +24,6 @@ const EXPLAINED_MIN: Duration = Duration::from_millis(1);
 /// # Errors
 ///
 /// If the record has no such entry or no such server.
-#[doc(hidden)]
 pub fn explain_entry(record: &Record, servers: usize, server: Option<&str>, index: Index) -> Result<String, String> {
     let groups = chosen_groups(record, servers, server)?;
     let trace = &Trace::new(record);

@@ -25,7 +25,6 @@ const LIVES_MAX: usize = 40;
 
 /// The verdicts on the steps of one or more runs.
 #[derive(Default, Debug)]
-#[non_exhaustive]
 pub struct Judgments {
     /// For each kind of step, how many were judged to be right. Steps with an unknown verdict are not counted.
     pub right: BTreeMap<&'static str, u64>,

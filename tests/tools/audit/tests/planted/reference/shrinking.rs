@@ -227,15 +227,7 @@ fn cargo_test_shrinks_and_tries_saved_runs_2a() {
         (0..3).for_each(|server| lab.crash(server));
         lab.expect(labsim::seed() != Some(9) || lab.is_up(1), "Persistent", String::new);
     }
-    static TEST: LabTest = LabTest {
-        name: "runs_2a",
-        part: PART_2A,
-        title: "",
-        points: 0,
-        setup: Setup::reliable(3).flexible(3),
-        must_see: &[],
-        body,
-    };
+    static TEST: LabTest = grading::suites::test(PART_2A, "runs_2a", Setup::reliable(3).flexible(3), body);
     if std::env::var_os("INNER").is_some() {
         return tests::run::cargo_test_of(&TEST);
     }
