@@ -6,6 +6,6 @@
 #[cfg(unix)]
 use rustix as _;
 use {bitflags as _, console as _, libc as _, memchr as _, once_cell as _};
-use {rand as _, serde as _, serde_core as _, smallvec as _, unicode_ident as _};
+use {rand as _, serde as _, serde_core as _, smallvec as _};
 
 fn main() {}

@@ -30,13 +30,17 @@ fn selection_of(command: &str) -> Option<Vec<&str>> {
     (!words.contains(&"--release")).then_some(selection)
 }
 
-/// Runs `cargo build` without compiling. Returns the files of the library `name` if it is up to date, and cargo's log.
 fn fresh_library(name: &str, selection: &[&str]) -> (BTreeSet<PathBuf>, String) {
+    fresh_in("build", name, selection)
+}
+
+/// Runs `cargo VERB` without compiling. Returns the files of the library `name` if it is up to date, and cargo's log.
+fn fresh_in(verb: &str, name: &str, selection: &[&str]) -> (BTreeSet<PathBuf>, String) {
     let program = std::env::current_exe().unwrap();
     let profile = profile_folder(&program).unwrap();
     let mut build = cargo::command();
     build.current_dir(root()).env("RUSTC_WRAPPER", root().join("tests/tools/audit/tests/compile-nothing"));
-    build.args(["build", "--offline", "--keep-going", "--message-format=json"]).args(selection);
+    build.args([verb, "--offline", "--keep-going", "--message-format=json"]).args(selection);
     build.arg("--target-dir").arg(profile.parent().unwrap()).args(profile.ends_with("release").then_some("--release"));
     let output = build.output().unwrap();
 
@@ -77,6 +81,13 @@ fn no_documented_command_compiles_labsim_again() {
         let is_reused = !files.is_disjoint(&expected) || !depends_on_labsim(&selection);
         assert!(is_reused, "{selection:?} needs another build of labsim; see tests/tools/features:\n{log}");
     }
+}
+
+#[test]
+fn checking_reuses_the_procedural_macros_of_a_build() {
+    let (expected, _) = fresh_library("serde_derive", &Program::LAB.selection());
+    let (files, log) = fresh_in("check", "serde_derive", &["--package", "raft"]);
+    assert!(!files.is_disjoint(&expected), "see `build-override` in Cargo.toml:\n{log}");
 }
 
 /// The tools do not use labsim, but they all use `course-config`, and serde through it.
