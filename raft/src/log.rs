@@ -142,7 +142,7 @@ impl Log {
 mod tests {
     use super::*;
     use crate::testing::entries_of;
-    use proptest::prelude::*;
+    use labsim::{Check, rand};
 
     fn log(terms: &[Term]) -> Log {
         Log::new(EntryId::default(), entries_of(terms))
@@ -211,27 +211,32 @@ mod tests {
         Compact { back: usize },
     }
 
-    fn step() -> impl Strategy<Value = Step> {
-        prop_oneof![
-            (0..6usize, prop::collection::vec(0..3u64, 0..5)).prop_map(|(back, terms)| Step::Merge { back, terms }),
-            (0..6usize).prop_map(|back| Step::Compact { back }),
-        ]
+    fn random_step() -> Step {
+        let back = rand::below(6) as usize;
+        let terms = (0..rand::below(5)).map(|_| rand::below(3)).collect();
+        if rand::chance(0.5) { Step::Merge { back, terms } } else { Step::Compact { back } }
     }
 
-    proptest! {
-        /// After any sequence of merges and compactions, a `Log` agrees with a plain list of all entries.
-        #[test]
-        fn the_log_agrees_with_a_vec_model_2d(steps in prop::collection::vec(step(), 0..40)) {
+    /// After any sequence of merges and compactions, a `Log` agrees with a plain list of all entries.
+    #[test]
+    fn the_log_agrees_with_a_vec_model_2d() {
+        Check::new().seeds(0..256).run(|| {
             let mut log = Log::default();
             let mut model: Vec<Entry> = Vec::new(); // `model[0]` is the entry at log index 1.
             let mut forgotten = 0;
-            for step in steps {
-                match step {
+            for _ in 0..40 {
+                match random_step() {
                     Step::Merge { back, terms } => {
                         let prev = model.len().saturating_sub(back).max(forgotten);
                         // Generate nondecreasing terms. The new entries may conflict with the model's tail.
                         let mut term = prev.checked_sub(1).map_or(1, |slot| model[slot].term);
-                        let terms: Vec<Term> = terms.iter().map(|more| { term += more; term }).collect();
+                        let terms: Vec<Term> = terms
+                            .iter()
+                            .map(|more| {
+                                term += more;
+                                term
+                            })
+                            .collect();
                         let new = entries_of(&terms);
                         let same = model[prev..].iter().zip(&new).take_while(|(a, b)| a == b).count();
                         let changed = same < new.len();
@@ -240,7 +245,7 @@ mod tests {
                             model.extend_from_slice(&new[same..]);
                         }
                         let first = log.merge(prev as Index, &new);
-                        prop_assert_eq!(first, changed.then_some((prev + same + 1) as Index));
+                        assert_eq!(first, changed.then_some((prev + same + 1) as Index));
                     }
                     Step::Compact { back } => {
                         let last = model.len().saturating_sub(back).max(forgotten);
@@ -252,15 +257,15 @@ mod tests {
                 }
                 // After every step, the log must agree with the model at each index, and just past the end.
                 let at = |index: usize| index.checked_sub(1).map_or(0, |slot| model[slot].term);
-                prop_assert_eq!(log.last(), id(at(model.len()), model.len() as Index));
+                assert_eq!(log.last(), id(at(model.len()), model.len() as Index));
                 for index in 0..model.len() + 2 {
                     let known = (forgotten..=model.len()).contains(&index).then(|| at(index));
-                    prop_assert_eq!(log.term_at(index as Index), known);
+                    assert_eq!(log.term_at(index as Index), known);
                     let from = log.entries_from(index as Index, 2);
                     let there = if index > forgotten { model.get(index - 1..).unwrap_or_default() } else { &[] };
-                    prop_assert_eq!(from, &there[..there.len().min(2)]);
+                    assert_eq!(from, &there[..there.len().min(2)]);
                 }
             }
-        }
+        });
     }
 }

@@ -112,7 +112,7 @@ fn slot(base: Index, index: Index) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use proptest::prelude::*;
+    use labsim::{Check, rand};
 
     fn entries_of(terms: &[Term]) -> Vec<Entry> {
         terms.iter().map(|term| Entry { term: *term, command: bytes::Bytes::default() }).collect()
@@ -140,18 +140,19 @@ mod tests {
         assert_eq!(changes_from(&[(2, &[2, 2]), (1, &[1, 2, 2])]), [3, 2], "it has gone back, which none should");
     }
 
-    proptest! {
-        /// Applying the changes of all published views in order reproduces the log.
-        #[test]
-        fn views_add_up_to_the_log_2d(steps in prop::collection::vec((0..8_usize, 0..4_usize, 0..4_usize), 1..20)) {
+    /// Applying the changes of all published views in order reproduces the log.
+    #[test]
+    fn views_add_up_to_the_log_2d() {
+        let below = |limit| rand::below(limit) as usize;
+        Check::new().seeds(0..256).run(move || {
             let mut publisher = Publisher::default();
             let mut base = 0;
             let mut log = Vec::<Entry>::new();
             let mut folded: Vec<Term> = Vec::new(); // The log's terms as rebuilt from the views, starting at index 1.
-            for (term, (cut, add, compact)) in (1..).zip(steps) {
-                log.truncate(log.len().saturating_sub(cut));
-                log.extend(entries_of(&vec![term; add]));
-                let gone = compact.min(log.len());
+            for term in 1..20 {
+                log.truncate(log.len().saturating_sub(below(8)));
+                log.extend(entries_of(&vec![term; below(4)]));
+                let gone = below(4).min(log.len());
                 log.drain(..gone);
                 base += gone as Index;
 
@@ -160,8 +161,8 @@ mod tests {
                 folded.truncate(usize::try_from(from - 1).unwrap());
                 folded.extend(log[slot(base, from)..].iter().map(|entry| entry.term));
                 let terms: Vec<Term> = log.iter().map(|entry| entry.term).collect();
-                prop_assert_eq!(&folded[usize::try_from(base).unwrap()..], &terms[..]);
+                assert_eq!(&folded[usize::try_from(base).unwrap()..], &terms[..]);
             }
-        }
+        });
     }
 }
