@@ -7,11 +7,12 @@
 //! 2. It runs the current part's steps, followed by its tests, and reports the first failure.
 //! 3. It runs the tests of the finished parts with one seed each. If a test fails, that failure is shown instead.
 //!
-//! Earlier parts are fully regraded whenever the student finishes a part, and before the course is reported as
-//! complete. A finished part is rerun only if one of the crates that it uses has changed.
+//! A finished part is rerun only if one of the crates that it uses has changed, and it has no points until it is graded
+//! again. A round leaves that to `lab run`, whose result it then takes over.
 //!
 //! A violation that the student has chosen to skip does not stop a round. It remains listed as unfixed until it no
-//! longer occurs in a full run of the part's steps or graded tests, whichever it was skipped in.
+//! longer occurs in a full run of the part's steps or graded tests, whichever it was skipped in. Such a part is therefore
+//! graded again whenever the student finishes a part, and before the course is reported as complete.
 
 use crate::memory::{Grade, Memory, Scope, SkippedViolation};
 use crate::message::PartState;
@@ -29,7 +30,7 @@ pub struct Stage {
     pub needs: Vec<String>,
     /// True if the part is a bonus.
     pub is_bonus: bool,
-    /// A digest of the sources that can affect the part's runs.
+    /// A digest of the sources, seeds, points and strictness that can affect the part's grade.
     pub digest: String,
 }
 
@@ -60,6 +61,9 @@ pub trait Examiner {
 
     /// Returns true if the student has started implementing this part.
     fn is_begun(&mut self, stage: &Stage) -> bool;
+
+    /// Returns true if `lab run` has graded the part as it is now, so that its tests cost nothing at [`Depth::Graded`].
+    fn has_grading(&mut self, stage: &Stage) -> bool;
 
     /// Runs the part's steps in their order.
     ///
@@ -174,13 +178,25 @@ impl<E: Examiner> Walk<'_, E> {
         (at + 1..self.stages.len()).find(|later| is_independent(&self.stages[*later]))
     }
 
-    /// Reruns the tests of the finished parts, unless they have already passed with the same sources.
-    fn check_again(&mut self, depth: Depth) -> Result<(), Stop<E::Run>> {
+    /// Reruns the tests of the finished parts, unless they have already passed with the same sources. A part with a
+    /// skipped violation in its tests is checked at `depth_if_skipped`.
+    fn check_again(&mut self, depth_if_skipped: Depth) -> Result<(), Stop<E::Run>> {
         for at in self.passed.clone() {
-            let (stage, depth) = (&self.stages[at], if self.is_before_chosen(at) { Depth::Sample } else { depth });
+            let stage = &self.stages[at];
             let known = self.memory.of(&stage.name);
-            let passed_with = if depth == Depth::Graded { known.graded } else { known.sampled };
-            if passed_with.as_ref() != Some(&stage.digest) {
+            if known.graded.as_ref() == Some(&stage.digest) {
+                continue;
+            }
+            let depth = if self.is_before_chosen(at) && known.graded.is_none() {
+                Depth::Sample // A part is not finished without all the seeds of its steps.
+            } else if self.examiner.has_grading(stage) {
+                Depth::Graded
+            } else if known.skipped.iter().any(|entry| entry.scope == Scope::Tests) && !self.is_before_chosen(at) {
+                depth_if_skipped
+            } else {
+                Depth::Sample
+            };
+            if depth == Depth::Graded || known.sampled.as_ref() != Some(&stage.digest) {
                 self.run_tests(at, depth)?;
             }
         }
@@ -265,6 +281,9 @@ impl<E: Examiner> Walk<'_, E> {
         let graded = || (0..states.len()).filter(|at| matches!(states[*at], PartState::Done | PartState::PassedOver));
         let finished = graded().next_back().filter(|_| stop.is_none_or(|stop| !stop.was_done));
         let mut notes = finished.map_or(Vec::new(), |at| self.grade_notes(&self.stages[at]));
+        if stop.is_none() || !notes.is_empty() {
+            notes.extend(self.outdated_note(graded()));
+        }
         if let Some(&Stop { at, was_done, .. }) = stop {
             notes.extend(match (self.chosen.filter(|chosen| at < *chosen), alternative) {
                 _ if was_done => Some(format!("{} passed earlier, but a later change broke it.", title(at))),
@@ -287,6 +306,17 @@ impl<E: Examiner> Walk<'_, E> {
         }
         notes.extend(self.list_notes());
         notes
+    }
+
+    /// Returns a note about those of the `finished` parts whose sources have changed since they were graded.
+    fn outdated_note(&self, finished: impl Iterator<Item = usize>) -> Option<String> {
+        let is_outdated = |stage: &&Stage| self.memory.of(&stage.name).graded.as_ref() != Some(&stage.digest);
+        let names = Vec::from_iter(finished.map(|at| &self.stages[at]).filter(is_outdated).map(|stage| &*stage.name));
+        let titles = names.join(", ").to_uppercase();
+        let words = names.join(" ");
+        (!names.is_empty()).then(|| {
+            format!("After your changes, the check of {titles} is brief. For points, run `cargo lab run {words}`.")
+        })
     }
 
     /// Returns a line for each finding code that the student has skipped, listing the affected parts and the command

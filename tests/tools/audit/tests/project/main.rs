@@ -51,6 +51,7 @@ mod rebuilds;
 mod recorded_events;
 mod released_files;
 mod resumed_sweeps;
+mod reused_gradings;
 mod rule_citations;
 mod runner_api;
 mod runs;

@@ -21,6 +21,8 @@ struct Student {
     failing: &'static str,
     /// The checks, such as `steps 2a`, whose runs continue after a skipped violation.
     with_skips: &'static str,
+    /// The parts that `lab run` has graded with the current sources.
+    swept: &'static str,
     met: Vec<SkippedViolation>,
     /// The crate that each save so far has changed.
     saves: Vec<&'static str>,
@@ -62,6 +64,10 @@ impl Examiner for Student {
 
     fn is_begun(&mut self, stage: &Stage) -> bool {
         self.written.contains(&stage.name)
+    }
+
+    fn has_grading(&mut self, stage: &Stage) -> bool {
+        self.swept.contains(&stage.name)
     }
 
     fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<String>> {
@@ -182,14 +188,24 @@ fn a_regression_leads_back_to_its_part() {
 }
 
 #[test]
-fn a_rare_regression_is_found_when_a_part_is_finished_and_when_all_are() {
+fn finishing_a_part_checks_the_earlier_ones_briefly() {
     let mut student = after("2a");
-    (student.written, student.failing) = ("2a 2b", "tests 2a Graded");
-    assert!(student.round("raft", None).ends_with("tests 2b Graded, tests 2a Graded, RED 2a"));
+    student.written = "2a 2b";
+    assert!(student.round("raft", None).ends_with("tests 2b Graded, tests 2a Sample, steps 3a Graded, RED 3a"));
+    let brief = "After your changes, the check of 2A is brief. For points, run `cargo lab run 2a`.";
+    assert_eq!(student.notes, format!("2B is done: 9/10 points. {brief}"));
+}
 
+#[test]
+fn after_the_last_part_a_save_gives_no_points_until_a_sweep_has_graded_it() {
     let mut student = after("2a 2b 3a");
-    student.failing = "tests 2b Graded";
-    assert!(student.round("raft", None).ends_with("tests 3a Sample, tests 2a Graded, tests 2b Graded, RED 2b"));
+    assert!(!student.round("raft", None).contains("Graded"));
+    assert!(student.notes.contains("run `cargo lab run 2a 2b 3a`") && !student.notes.contains("9/10"));
+    assert_eq!(student.round("", None), "ALL DONE");
+
+    student.swept = "2a 3a";
+    assert_eq!(student.round("", None), "tests 2a Graded, tests 3a Graded, ALL DONE");
+    assert!(student.notes.starts_with("3A is done: 9/10 points. After your changes, the check of 2B is brief."));
 }
 
 #[test]

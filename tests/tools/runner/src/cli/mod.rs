@@ -25,6 +25,7 @@ mod mit_name_hints;
 mod obstacle;
 mod outputs;
 mod own_test_commands;
+mod part_grade;
 mod part_searches;
 mod progress;
 mod replay;

@@ -13,18 +13,20 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use course_config::Course;
-use grading::check::{CodeDefinition, Finding};
-use grading::suites::{LabTest, Registry, check_course};
+use grading::check::CodeDefinition;
+use grading::student::digest_of;
+use grading::suites::{LabTest, Registry, check_course, points_digest};
 use grading::watch::Strictness;
 use guide::memory::{Grade, Memory, SkippedViolation};
 use guide::message::{Message, Obstacle, PartState, RunName, Standing};
 use guide::route::{self, Depth, Examiner, Failed, Stage};
 
 use super::obstacle::{obstacle, reached_stub};
+use super::part_grade::{self, Tally};
 use super::skipping::{self, Answer};
 use super::{USAGE, print, processors, workspace};
 use crate::debug::latest_failure;
-use crate::report::{self, Card, Style};
+use crate::report::{self, Style};
 use crate::run::paths::lab_folder;
 use crate::run::{
     FailFast, Job, Jobs, Pool, Report, Run, Saved, SeedRange, Setting, TestCase, VariationBudget, sources, strictness,
@@ -76,6 +78,7 @@ impl Round {
             strictness,
             saved,
             pool,
+            earlier_grades: BTreeMap::new(),
             grading: None,
             skipped_violations: BTreeMap::new(),
             encountered_skips: Vec::new(),
@@ -102,7 +105,10 @@ fn stage(course: &Course, name: &str, strictness: Strictness) -> Stage {
         }
     }
     let unused = course.parts.iter().map(|part| &*part.package).filter(|package| !crates.contains(package));
-    let digest = sources::digest_without(&Vec::from_iter(unused)) + strictness::suffix(strictness);
+    let sources = sources::digest_without(&Vec::from_iter(unused));
+    // The course file is read at run time, so the sources do not include the seeds and points that it sets.
+    let rules = digest_of(format!("{:?} {}", course.seeds, points_digest()).as_bytes());
+    let digest = format!("{sources}-{rules:016x}{}", strictness::suffix(strictness));
     let is_bonus = course.part(name).is_some_and(|part| part.bonus);
     let page = course.part(name).map_or(String::new(), |part| part.page.clone());
     Stage { name: name.to_owned(), page, needs: used.split_off(1), is_bonus, digest }
@@ -121,6 +127,8 @@ struct Tests<'a> {
     /// The runs that the student has saved, which `cargo lab run` replays too.
     saved: Vec<Saved>,
     pool: Pool,
+    /// The results of `earlier_grade` so far, keyed by part name.
+    earlier_grades: BTreeMap<String, Option<Grade>>,
     /// The status that replaces the previous failure on the screen if grading takes longer than `ACTIVITY_INTERVAL`.
     grading: Option<Standing>,
     /// The violations that the student has skipped, keyed by part name.
@@ -159,6 +167,15 @@ impl Tests<'_> {
 
     fn graded(&self, stage: &Stage) -> Vec<&'static LabTest> {
         self.registry.all().filter(|test| test.part.name == stage.name && test.unbegun_other_part().is_none()).collect()
+    }
+
+    /// Returns the part's grade according to an earlier `lab run`, if that is the grade that it would get now.
+    fn earlier_grade(&mut self, stage: &Stage) -> Option<Grade> {
+        if !self.earlier_grades.contains_key(&stage.name) {
+            let grade = part_grade::of_earlier_sweep(&self.graded(stage), self.strictness, self.registry);
+            self.earlier_grades.insert(stage.name.clone(), grade);
+        }
+        self.earlier_grades[&stage.name].clone()
     }
 
     fn skipped_in(&self, test: &LabTest) -> &[SkippedViolation] {
@@ -210,7 +227,7 @@ impl Tests<'_> {
         jobs.is_graded = !list.is_empty();
         let mut encountered_skips: Vec<SkippedViolation> = Vec::new();
         let (mut passed, mut last, mut told) = (0, None, Instant::now());
-        let (mut card, mut warnings) = (Card::default(), Vec::new());
+        let mut tally = Tally::default();
         send(&Message::Activity(format!("Running {what}")));
         let mut grading = self.grading.take();
         let each = |report: Report| {
@@ -226,8 +243,7 @@ impl Tests<'_> {
             }
             passed += 1;
             self.step_warning = self.step_warning.take().or_else(|| StepWarning::of(&report.run));
-            card.count(&(&report.run).into());
-            report.run.warnings.iter().for_each(|warning| add_warning(&mut warnings, warning));
+            tally.count(&(&report.run).into());
             if told.elapsed() >= ACTIVITY_INTERVAL {
                 told = Instant::now();
                 grading.take().into_iter().for_each(|standing| send(&Message::Standing(Box::new(standing))));
@@ -242,38 +258,15 @@ impl Tests<'_> {
             eprintln!("error: {fault}\nthis is a problem with the test framework or this machine; try again");
             std::process::exit(USAGE.into());
         }
-        let points = card.points(self.registry).first().map(report::PartPoints::score);
-        let grade = Grade { points: points.unwrap_or_default(), warnings: warnings.iter().map(warning_line).collect() };
         self.encountered_skips = encountered_skips;
         match last {
-            None => Ok(grade),
+            None => Ok(tally.grade(self.registry)),
             Some(failing) if skipping::covering(&list, &failing.run).is_some() => {
                 Err(failed(self.later_failure(failing)))
             }
             Some(failing) => Err(failed(failing)),
         }
     }
-}
-
-/// Adds `warning` to `kept`, which holds one warning per code. A warning with a source location is preferred.
-fn add_warning(kept: &mut Vec<Finding>, warning: &Finding) {
-    match kept.iter_mut().find(|known| known.definition() == warning.definition()) {
-        Some(known) if known.place.is_none() && warning.place.is_some() => *known = warning.clone(),
-        Some(_) => {}
-        None => kept.push(warning.clone()),
-    }
-}
-
-/// Formats a warning with its location and rationale. It uses the full message, whose end often suggests the fix.
-fn warning_line(warning: &Finding) -> String {
-    let place = warning.place.as_ref().map_or(String::new(), |place| format!(" at {place}"));
-    let guess = warning.guess.as_ref().map_or(String::new(), |guess| format!(" Guess: {guess}."));
-    format!(
-        "warning[{}]{place}: {}. {}{guess}",
-        warning.definition(),
-        warning.sentence(),
-        warning.definition().reason()
-    )
 }
 
 fn failed(report: Report) -> Failed<Box<Report>> {
@@ -297,6 +290,10 @@ impl Examiner for Tests<'_> {
             || !matches!(run(graded.first()), Some(Err(failed)) if reached_stub(&failed.run))
     }
 
+    fn has_grading(&mut self, stage: &Stage) -> bool {
+        self.earlier_grade(stage).is_some()
+    }
+
     fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Box<Report>>> {
         let seeds = |step: &LabTest| if depth == Depth::Sample { SAMPLED_STEP_SEEDS } else { step.seeds() };
         let runs = self.steps(stage).into_iter().flat_map(|step| (0..seeds(step)).map(move |seed| (step, seed)));
@@ -318,7 +315,13 @@ impl Examiner for Tests<'_> {
         runs.sort_by_key(|(test, seed)| {
             (first.is_none_or(|first| (first.0.name, first.1) != (test.name, *seed)), *seed)
         });
-        let grade = self.run(&format!("the tests for {}", stage.name.to_uppercase()), runs)?;
+        let grade = match (depth == Depth::Graded).then(|| self.earlier_grade(stage)).flatten() {
+            Some(grade) => {
+                self.grading = None; // There is nothing to wait for.
+                grade
+            }
+            None => self.run(&format!("the tests for {}", stage.name.to_uppercase()), runs)?,
+        };
         for saved in self.saved.iter().filter(|saved| tests.iter().any(|test| saved.is_of(test))) {
             let job = saved.find_job(self.registry, self.strictness).ok();
             let replayed = job.and_then(|job| self.pool.replay(job, saved));
@@ -380,20 +383,9 @@ impl Examiner for Tests<'_> {
 
 #[cfg(test)]
 mod tests {
-    use grading::check::Code;
+    use grading::check::{Code, Finding};
 
     use super::*;
-
-    #[test]
-    fn the_line_of_a_warning_has_its_fix_and_its_reason() {
-        let mut warning = Finding::quoting(Code::CommandSentLate, "S2 has sent S0 nothing");
-        warning.detail = ": send at once".to_owned();
-        let line = warning_line(&warning);
-        assert!(
-            line.contains("S0 nothing: send at once. ") && line.ends_with(Code::CommandSentLate.reason()),
-            "{line}"
-        );
-    }
 
     #[test]
     fn the_warning_of_a_passing_step_is_shown_once() {
@@ -402,7 +394,10 @@ mod tests {
         let warning = StepWarning::of(&warned("step_backs_up_2b")).expect("the run is of a step");
         let note = "A step passes with warning[retry-late]. See `cargo lab run step_backs_up_2b --seed 3`.";
         assert_eq!(warning.note(&[]).as_deref(), Some(note));
-        assert_eq!(warning.note(&[warning_line(&Finding::new(Code::RetryLate))]), None);
+        assert_eq!(
+            warning.note(&[part_grade::warning_line(&report::WarningLine::of(&Finding::new(Code::RetryLate)))]),
+            None
+        );
     }
 
     #[test]

@@ -66,7 +66,7 @@ pub(crate) use self::own_output::transcript;
 pub(crate) use self::points::PartPoints;
 pub(crate) use self::possible_causes::explanation;
 pub(crate) use self::run_facts::runs_of;
-pub(crate) use self::run_json::{RunSummary, Verdict};
+pub(crate) use self::run_json::{RunSummary, Verdict, WarningLine};
 pub use self::run_page::write_run_page;
 pub(crate) use self::run_page::{store_page, write_page_of, write_page_of_error, write_run_record};
 pub(crate) use self::run_report::{full_report, guided_report, warning_report};

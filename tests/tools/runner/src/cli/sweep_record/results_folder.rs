@@ -10,14 +10,16 @@
 //! has passed.
 
 use std::fs::{self, File};
-use std::io::{ErrorKind, Read, Seek, SeekFrom};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use super::{RecordWriter, SweepFile, SweepPlan, SweepResults, read};
+use super::{RecordWriter, RunSet, SweepFile, SweepPlan, SweepResults, read};
 use crate::report::RunSummary;
+use crate::run::Mode;
 use crate::run::paths::{DEFAULT_FOLDER, lab_folder};
 use grading::suites::Registry;
+use grading::watch::Strictness;
 
 const KEPT_MAX: usize = 20;
 const KEPT_BYTES_MAX: u64 = 2 << 30;
@@ -147,6 +149,23 @@ impl SweepStore {
         self.records().iter().filter(is_stopped).map(|record| record.number).collect()
     }
 
+    /// Returns the results of the `wanted` runs from each simulated sweep of these `sources` and this `strictness` that
+    /// has finished all of them, and has no other seeds of their tests. The newest sweep comes first.
+    pub(in crate::cli) fn results_of<'a>(
+        &self,
+        wanted: &'a RunSet,
+        sources: &'a str,
+        strictness: Strictness,
+    ) -> impl Iterator<Item = Vec<RunSummary>> + use<'a> {
+        let is_alike = move |plan: SweepPlan| {
+            let has_same_rules = plan.sources == sources && plan.strictness == strictness && plan.mode != Mode::Real;
+            has_same_rules && plan.runs.has_same_seeds(wanted)
+        };
+        let records =
+            self.records().into_iter().filter(move |record| SweepPlan::of(&record.path).is_some_and(is_alike));
+        records.map(|record| runs_in(&record.path, wanted)).filter(|runs| runs.len() as u64 == wanted.len())
+    }
+
     /// Deletes the oldest results files, so that the folder stays within its limits on their number and size. If the
     /// new command (`begins`) has only one run, the files of earlier one-run commands are deleted too.
     fn prune(&self, records: &[StoredRecord], begins: &SweepPlan) {
@@ -195,6 +214,17 @@ fn link(to: &str, from: &Path) -> std::io::Result<()> {
 #[cfg(not(unix))]
 fn link(_to: &str, _from: &Path) -> std::io::Result<()> {
     Err(ErrorKind::Unsupported.into())
+}
+
+/// Returns the results of the `wanted` runs in a results file that this release has written.
+fn runs_in(path: &Path, wanted: &RunSet) -> Vec<RunSummary> {
+    let lines = File::open(path).into_iter().flat_map(|file| BufReader::new(file).lines().map_while(Result::ok));
+    // Parsing takes most of the time, so skip the lines of other tests first.
+    let is_wanted = |line: &String| {
+        let test = line.strip_prefix(r#"{"test":""#).and_then(|rest| rest.split('"').next());
+        test.is_some_and(|test| wanted.has_test(test))
+    };
+    lines.filter(is_wanted).filter_map(|line| serde_json::from_str(&line).ok()).collect()
 }
 
 /// Returns the test and the seed of the last run in a results file, by reading only the file's end.

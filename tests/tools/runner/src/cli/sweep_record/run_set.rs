@@ -37,6 +37,15 @@ impl RunSet {
         self.0.is_empty()
     }
 
+    pub(in crate::cli) fn has_test(&self, test: &str) -> bool {
+        self.0.contains_key(test)
+    }
+
+    /// Returns true if this set has exactly the seeds of `others` for each of the tests in `others`.
+    pub(in crate::cli) fn has_same_seeds(&self, others: &Self) -> bool {
+        others.0.iter().all(|(test, seeds)| self.0.get(test) == Some(seeds))
+    }
+
     fn seeds(&self, test: &str) -> impl Iterator<Item = SeedRange> {
         self.0
             .get(test)
