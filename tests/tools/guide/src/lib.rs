@@ -19,6 +19,7 @@
 //! Boundary: This crate does not depend on the student's crates or on the tests, so it builds even when they do not.
 
 mod child;
+mod editor;
 mod listing;
 mod markdown;
 pub mod memory;

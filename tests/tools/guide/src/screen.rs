@@ -6,6 +6,7 @@
 use console::Style;
 use course_config::handout::FirstTask;
 
+use crate::editor::Place;
 use crate::listing;
 use crate::message::{Obstacle, Standing};
 use crate::round::Trouble;
@@ -55,6 +56,23 @@ impl Screen {
 
     pub(crate) fn obstacle(&self) -> Option<&Obstacle> {
         self.standing.as_ref()?.obstacle.as_ref()
+    }
+
+    /// Returns the line that the displayed compiler errors or report mark first.
+    pub(crate) fn marked_place(&self) -> Option<Place> {
+        match &self.trouble {
+            Some(Trouble::Build(errors)) => Place::marked_in(errors),
+            Some(Trouble::Other(_)) => None,
+            None => Place::marked_in(&self.obstacle()?.report),
+        }
+    }
+
+    /// Returns the line of the handout at which the displayed task begins.
+    pub(crate) fn task_place(&self) -> Option<Place> {
+        match &self.standing {
+            Some(standing) => Place::ending(&standing.obstacle.as_ref()?.place),
+            None => Place::ending(&self.first_task.as_ref()?.place),
+        }
     }
 
     /// Shows a new result. The hints stay as long as the same test fails.
@@ -204,8 +222,10 @@ impl Screen {
             .and_then(listing::arguments)
             .map(|_| if self.has_listing() { "l report" } else { "l lines" });
         let pass = self.obstacle().and_then(|obstacle| obstacle.passable.as_ref()).map(|_| "p skip");
+        let edit = self.marked_place().map(|_| "e edit");
+        let handout = self.task_place().map(|_| "d handout");
         let always = ["r rerun", "arrows/space scroll", "q quit"];
-        let keys = [hint, task, lines, page, pass].into_iter().flatten().chain(always);
+        let keys = [hint, task, edit, handout, lines, page, pass].into_iter().flatten().chain(always);
         Vec::from_iter(keys).join("   ")
     }
 }
@@ -289,6 +309,19 @@ mod tests {
         assert!(shown(&mut screen).contains("expected `;`\n\nplace") && !shown(&mut screen).contains("report"));
         screen.show(standing("one", str::to_owned));
         assert!(!shown(&mut screen).contains("expected"));
+    }
+
+    #[test]
+    fn the_line_to_edit_is_that_of_the_displayed_error() {
+        let mut screen = Screen::default();
+        let marked = |screen: &Screen| screen.marked_place().map(|place| place.to_string());
+        screen.show(standing("one", |name| format!("{name}\n --> {name}.rs:4:1")));
+        assert_eq!(marked(&screen).unwrap(), "report.rs:4");
+        screen.show_trouble(Trouble::Build("error: expected `;`\n  --> raft/src/log.rs:9:2".to_owned()));
+        assert_eq!(marked(&screen).unwrap(), "raft/src/log.rs:9");
+        assert!(shown(&mut screen).contains("e edit   d handout"));
+        screen.show_trouble(Trouble::Other("the test process crashed".to_owned()));
+        assert_eq!(marked(&screen), None);
     }
 
     #[test]

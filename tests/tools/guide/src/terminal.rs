@@ -1,7 +1,8 @@
 //! Takes control of the terminal for `lab watch` and restores its original state on exit, even after a panic.
 
 use std::io::{self, IsTerminal, Write};
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::process::{Command, ExitStatus};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::time::Duration;
 
 use console::{Key, Term};
@@ -13,7 +14,10 @@ const LEAVE: &str = "\x1b[0m\x1b[?7h\x1b[?25h\x1b[?1049l";
 /// The terminal in full-screen mode. Dropping it restores the original settings.
 pub(crate) struct Terminal {
     term: Term,
+    /// Each request makes a thread read one key. Between requests, another program can have the terminal.
+    requests: Sender<()>,
     keys: Receiver<Key>,
+    is_reading: bool,
     original: Original,
     /// The lines that are on the screen, and the width for which they were drawn.
     drawn: (Vec<String>, usize),
@@ -38,10 +42,20 @@ impl Terminal {
     }
 
     pub(crate) fn enter() -> io::Result<Self> {
-        let (term, original) = (Term::stdout(), Original::replace()?);
+        let term = Term::stdout();
+        let original = Original::read()?;
+        original.disable_echo()?;
         term.features().colors_supported(); // On Windows, this call enables escape sequences as a side effect.
         let (sender, keys) = mpsc::channel();
-        let terminal = Self { term: term.clone(), keys, original: original.clone(), drawn: Default::default() };
+        let (requests, requested) = mpsc::channel();
+        let terminal = Self {
+            term: term.clone(),
+            requests,
+            keys,
+            is_reading: false,
+            original: original.clone(),
+            drawn: Default::default(),
+        };
         // Restore the terminal before printing a panic message, which would be lost on the alternate screen.
         let print_panic = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
@@ -49,25 +63,34 @@ impl Terminal {
             print_panic(panic);
         }));
         write(ENTER)?;
-        // `read_key_raw` changes the terminal's settings while it waits, so do not call it again after a quit key.
         std::thread::spawn(move || {
-            while let Ok(key) = term.read_key_raw() {
-                let is_last = quits(&key);
-                if sender.send(key).is_err() || is_last {
-                    break;
-                }
-            }
+            requested.iter().map_while(|()| term.read_key_raw().ok()).try_for_each(|key| sender.send(key))
         });
         Ok(terminal)
     }
 
     /// Waits up to `timeout` for a key press. A closed terminal is reported as Ctrl-C.
-    pub(crate) fn key(&self, timeout: Duration) -> Option<Key> {
-        match self.keys.recv_timeout(timeout) {
+    pub(crate) fn key(&mut self, timeout: Duration) -> Option<Key> {
+        if !self.is_reading {
+            let _ = self.requests.send(());
+        }
+        let key = match self.keys.recv_timeout(timeout) {
             Ok(key) => Some(key),
             Err(RecvTimeoutError::Timeout) => None,
             Err(RecvTimeoutError::Disconnected) => Some(Key::CtrlC),
-        }
+        };
+        self.is_reading = key.is_none();
+        key
+    }
+
+    /// Gives the terminal its original state while `program` runs. This must directly follow a key.
+    pub(crate) fn lend_to(&mut self, program: &mut Command) -> io::Result<ExitStatus> {
+        self.original.restore();
+        let status = program.status();
+        self.drawn = Default::default();
+        self.original.disable_echo()?;
+        write(ENTER)?;
+        status
     }
 
     pub(crate) fn size(&self) -> (usize, usize) {
@@ -94,20 +117,23 @@ impl Drop for Terminal {
 }
 
 impl Original {
-    /// Disables echo, which `console` does only while it waits for a key, and returns the previous settings.
-    #[cfg(unix)]
-    fn replace() -> io::Result<Self> {
-        use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
-        let modes = tcgetattr(io::stdin())?;
-        let mut quiet = modes.clone();
-        quiet.local_modes.remove(LocalModes::ECHO | LocalModes::ICANON);
-        tcsetattr(io::stdin(), OptionalActions::Now, &quiet)?;
-        Ok(Self { modes })
+    fn read() -> io::Result<Self> {
+        Ok(Self {
+            #[cfg(unix)]
+            modes: rustix::termios::tcgetattr(io::stdin())?,
+        })
     }
 
-    #[cfg(not(unix))]
-    fn replace() -> io::Result<Self> {
-        Ok(Self {})
+    /// Disables echo, which `console` does only while it waits for a key.
+    fn disable_echo(&self) -> io::Result<()> {
+        #[cfg(unix)]
+        {
+            use rustix::termios::{LocalModes, OptionalActions, tcsetattr};
+            let mut quiet = self.modes.clone();
+            quiet.local_modes.remove(LocalModes::ECHO | LocalModes::ICANON);
+            tcsetattr(io::stdin(), OptionalActions::Now, &quiet)?;
+        }
+        Ok(())
     }
 
     fn restore(&self) {

@@ -1,7 +1,7 @@
 //! Implements `lab watch`, which reruns the tests whenever a file is saved and shows the result in a full-screen
 //! display.
 
-use std::process::ExitCode;
+use std::process::{ExitCode, Stdio};
 use std::time::Duration;
 
 use clap::Args;
@@ -9,6 +9,7 @@ use console::Key;
 use course_config::handout::FirstTask;
 use plumbing::signals::{STOP_OR_HANG_UP, Signals};
 
+use crate::editor::{Editor, Place};
 use crate::listing::{self, Listing};
 use crate::round::{Event, Options, Request, Round};
 use crate::running_program;
@@ -65,7 +66,7 @@ impl Watch {
                 (Some(code), _) => return Ok(code.into()),
                 (_, Some(Key::CtrlC)) => return Ok(INTERRUPTED.into()),
                 (_, Some(key)) if quits(&key) => return Ok(ExitCode::SUCCESS),
-                (_, Some(key)) => session.press(&key),
+                (_, Some(key)) => session.press(&key, &mut terminal),
                 (_, None) => {}
             }
         }
@@ -122,12 +123,14 @@ impl Session {
         has_changed
     }
 
-    fn press(&mut self, key: &Key) {
+    fn press(&mut self, key: &Key, terminal: &mut Terminal) {
         self.screen.answer = None;
         match key {
             Key::Char('h' | 'H' | '?') => self.screen.give_hint(),
             Key::Char('t' | 'T') => self.screen.toggle_task(),
             Key::Char('l' | 'L') => self.toggle_listing(),
+            Key::Char('e' | 'E') => self.edit(self.screen.marked_place().or(self.screen.task_place()), terminal),
+            Key::Char('d' | 'D') => self.edit(self.screen.task_place(), terminal),
             Key::Char('o' | 'O') => self.screen.answer = Some(self.open_page()),
             Key::Char('p' | 'P') => self.skip_violation(),
             Key::Char('r' | 'R') => self.is_due = true,
@@ -170,6 +173,31 @@ impl Session {
             }
             None => self.screen.answer = Some(NOT_SKIPPABLE.to_owned()),
         }
+    }
+
+    /// Opens `place` in the student's editor, and says in the status line what has happened.
+    fn edit(&mut self, place: Option<Place>, terminal: &mut Terminal) {
+        let root = &self.request.root;
+        let Some(place) = place.filter(|place| root.join(&place.file).is_file()) else {
+            self.screen.answer = Some("There is no file to open.".to_owned());
+            return;
+        };
+        let Some(editor) = Editor::find(|name| std::env::var(name).ok()) else {
+            self.screen.answer = Some(format!("Set EDITOR and restart, or open {place}"));
+            return;
+        };
+        let mut command = editor.command(root, &place);
+        let answer = if editor.has_window {
+            command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(|mut window| {
+                std::thread::spawn(move || window.wait());
+                Some(format!("Opening {place}"))
+            })
+        } else {
+            let status = terminal.lend_to(&mut command);
+            status.map(|status| (!status.success()).then(|| format!("`{}` ended with {status}", editor.program)))
+        };
+        self.screen.answer =
+            answer.unwrap_or_else(|_| Some(format!("Could not start `{}`; open {place}", editor.program)));
     }
 
     /// Opens the failed run's page in a browser, and returns a message for the status line.
