@@ -1,25 +1,24 @@
 //! Implements the installed `lab` command, which works without a clone of the repository. Start with `main` below.
 //!
 //! `lab starter my-raft` creates a workspace. The `grader` feature, which is disabled for students, adds `lab package`
-//! for creating packages and `lab grade` for grading a class. All other commands are forwarded to the current
-//! workspace's own binary, which is built and run through cargo.
+//! for creating packages and `lab grade` for grading a class. All other commands go to the current
+//! workspace's own programs, in the same way as with `cargo lab`.
 //!
 //! Boundary: this crate only dispatches commands. It contains neither lab tests nor student code.
 
 mod first_build;
-mod last_build;
 mod missing_command;
 
 use std::ffi::OsString;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitCode};
+use std::process::ExitCode;
 use std::time::Instant;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use plumbing::build_progress::{continue_in, output_with_progress};
-use plumbing::cargo::{Program, hand_over, unstarted};
-use plumbing::commands;
+use plumbing::cargo::Program;
+use plumbing::{commands, launch};
 use starter::{Sources, StarterArguments, workspace_around};
 
 /// The embedded archive of the files from which workspaces and packages are created.
@@ -56,7 +55,7 @@ fn main() -> ExitCode {
     }
     let words = Vec::from_iter(std::env::args_os().skip(1));
     let done = match workspace_around(&std::env::current_dir().unwrap_or_default()) {
-        workspace if asks_for_help(&words) => print_help(workspace.as_deref(), &words),
+        workspace if launch::asks_for_commands(&words) => print_help(workspace.as_deref(), &words),
         Some(workspace) if is_for_workspace(&words) => start(&workspace, &words),
         workspace => execute(Arguments::parse().verb, workspace.as_deref()),
     };
@@ -64,10 +63,6 @@ fn main() -> ExitCode {
         eprintln!("error: {message}");
         ExitCode::from(USAGE)
     })
-}
-
-fn asks_for_help(words: &[OsString]) -> bool {
-    words == ["help"] || words.first().is_none_or(|word| word == "--help" || word == "-h")
 }
 
 /// Lists the commands of this program and of the workspace, without building anything, and exits.
@@ -118,71 +113,24 @@ fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
     }
 }
 
-/// Builds and runs the workspace's own `lab` through cargo, with `words` as its arguments.
+/// Builds and runs the workspace's program for the command in `words`.
 fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
-    if let Some(command) = last_build::help_topic(words).filter(|topic| topic.program.is_in(workspace)) {
-        return print_command_help(workspace, command);
-    }
-    let last_lab = last_build::find(Program::LAB, &target_folder(workspace));
-    // Try to build first, and fall back to the last successful build only if that fails.
-    if last_build::can_answer(words)
-        && let Some(executable) = &last_lab
-        && !output_with_progress(&mut Program::LAB.build(workspace)).is_ok_and(|build| build.status.success())
-    {
-        eprintln!("note: the workspace does not compile; using the last successful build");
-        return run(Command::new(executable).args(words));
-    }
-    let verb = words.first().and_then(|verb| verb.to_str());
-    // Some commands have a program of their own, which starts even if the student's code does not compile.
-    let program = match verb {
-        Some("watch" | "next" | "hint") => Program::GUIDE,
-        Some("submit") => Program::SUBMIT,
-        _ => Program::LAB,
-    };
-    if !program.is_in(workspace) {
-        return Err(format!(
-            "this workspace lacks {}; to update it, run this in its root: lab starter . --update",
-            program.folder
-        ));
-    }
-    let mut cargo_run = Command::new("cargo");
-    cargo_run.arg("run");
-    if last_lab.is_none()
+    let built = target_folder(workspace).join("debug");
+    let mut cargo_run = launch::cargo_run();
+    if !Program::LAB.executable_in(&built).is_file()
         && let Some(welcome) = first_build::welcome(workspace, words)
     {
         let _ = std::io::stdout().write_all(welcome.as_bytes());
         // Cargo's own output would scroll the task off the screen. If this build fails, `cargo run` reports why.
         let began = Instant::now();
-        if let Ok(build) = output_with_progress(&mut program.build(workspace)) {
+        if let Ok(build) = output_with_progress(&mut Program::GUIDE.build(workspace)) {
             continue_in(&mut cargo_run, &build, began.elapsed());
         }
     }
-    program.run(&mut cargo_run, workspace, words).map_err(|error| match error.kind() {
-        std::io::ErrorKind::NotFound => "cargo is not installed; install Rust from https://rustup.rs first".to_owned(),
-        _ => unstarted(error),
-    })
-}
-
-/// Prints the help for one of the workspace's commands, without building anything.
-fn print_command_help(workspace: &Path, command: &commands::Subcommand) -> Result<ExitCode, String> {
-    let commands::Subcommand { program, name, summary, .. } = *command;
-    if let Some(executable) = last_build::find(program, &target_folder(workspace)) {
-        return run(Command::new(executable).args([name, "--help"]));
-    }
-    // Ignore write errors, because a reader such as `head` may close the pipe.
-    let _ = writeln!(
-        std::io::stdout(),
-        "{summary}\n\nThis command has not been built yet. To see its options, read\n\
-         tests/docs/commands.md, or run `cargo lab {name} --help`, which builds it first."
-    );
-    Ok(ExitCode::SUCCESS)
+    launch::start(&mut cargo_run, workspace, &built, words)
 }
 
 fn target_folder(workspace: &Path) -> PathBuf {
     let chosen = ["CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"].into_iter().find_map(std::env::var_os);
     chosen.map_or_else(|| workspace.join("target"), PathBuf::from)
-}
-
-fn run(command: &mut Command) -> Result<ExitCode, String> {
-    hand_over(command).map_err(|error| format!("could not start {}: {error}", command.get_program().display()))
 }

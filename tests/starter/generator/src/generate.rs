@@ -99,7 +99,7 @@ impl Starter {
         );
         manifest_trimming::for_students(&mut starter.files, &parts)?;
         student_manifests::adapt(&mut starter.files, &course, &parts)?;
-        manifest_trimming::add_aliases(&mut starter.files, &parts)?;
+        manifest_trimming::add_docs_alias(&mut starter.files, &parts)?;
         let list = FileList::text_of(&starter.files, &parts)?;
         starter.files.insert(FILE_LIST.into(), list.into_bytes());
         Ok(starter)

@@ -253,16 +253,14 @@ pub(crate) fn listed(tables: Vec<Table>) -> ArrayOfTables {
     list
 }
 
-/// Defines two aliases. `cargo guide`, unlike `cargo lab`, starts even if the student's code does not compile. `cargo docs`
-/// documents the first lab's crate and its dependencies, whereas a plain `cargo doc` takes minutes for the whole framework.
-pub(crate) fn add_aliases(files: &mut Files, parts: &[&Part]) -> Result<(), String> {
+/// Defines `cargo docs`, which documents the first lab's crate and its libraries. A plain `cargo doc` takes minutes for
+/// the whole framework.
+pub(crate) fn add_docs_alias(files: &mut Files, parts: &[&Part]) -> Result<(), String> {
     let path = Path::new(".cargo/config.toml");
     let mut config = if files.contains_key(path) { read(files, path)? } else { DocumentMut::new() };
     let aliases = table(&mut config, "alias")?;
-    aliases["guide"] = value("run --package guide --bin lab-guide --");
-    // With several packages, cargo would choose which page to open. With `--no-deps`, types would not link to other crates.
     if let Some(first) = parts.iter().find(|part| !part.optional).or(parts.first()) {
-        aliases["docs"] = value(format!("doc --package {}", first.package_name()));
+        aliases["docs"] = value(format!("lab docs {}", first.package_name()));
     }
     write(files, path, &config);
     Ok(())

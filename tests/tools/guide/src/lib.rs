@@ -10,14 +10,17 @@
 //! | [`message`] | Defines the messages in which a round reports its progress and results |
 //! | [`route`], [`memory`] | Choose which tests a round runs, based on the results of earlier rounds |
 //! | `child`, `round` | Run cargo and the newly built `lab` |
-//! | `running_program` | Lets cargo replace a running `lab` executable on Windows |
+//! | [`api_docs`] | Implements `cargo docs` |
+//! | `editor` | Opens a line in the student's editor |
 //! | `saves` | Detects changes to source files |
 //! | [`stub`] | Recognizes failures caused by code that is not implemented yet |
 //! | `markdown`, `text`, `screen`, `terminal` | Format and display results |
 //! | `watch`, `next` | Implement the commands, including `lab hint`, which is a variant of `lab next` |
 //!
 //! Boundary: This crate does not depend on the student's crates or on the tests, so it builds even when they do not.
+//! That is why its binary is the one that `cargo lab` starts.
 
+pub mod api_docs;
 mod child;
 mod editor;
 mod listing;
@@ -27,7 +30,6 @@ pub mod message;
 mod next;
 mod round;
 pub mod route;
-mod running_program;
 mod saves;
 mod screen;
 pub mod stub;
@@ -39,7 +41,7 @@ use workspace_features as _;
 
 pub use self::markdown::plain_text;
 pub use self::next::{Hint, Next};
-pub use self::running_program::move_aside as move_running_program_aside;
+pub use self::round::{built_folder, workspace};
 pub use self::watch::Watch;
 
 /// The hidden subcommand of `lab` that runs the tests of one round.

@@ -54,8 +54,7 @@ pub(crate) struct Request {
 impl Request {
     /// Finds the workspace that contains the current directory, and checks that `part` is one of its parts.
     pub(crate) fn new(Options { part, jobs }: Options) -> Result<Self, String> {
-        let root = workspace_around(&std::env::current_dir().unwrap_or_default());
-        let root = root.ok_or("this folder is not in a Raftlab workspace; `cd` into one first")?;
+        let root = workspace()?;
         let part = part.map(|part| part.to_lowercase());
         if let Some(part) = &part {
             let all = Course::read(&root)?.parts.into_iter().map(|part| part.name).collect();
@@ -64,14 +63,26 @@ impl Request {
                 return Err(format!("this workspace has no part `{part}`; choose one of {}", own.join(", ")));
             }
         }
-        Ok(Self { root, reopens: part.is_some(), part, jobs, is_first_build: !is_lab_built(), run_to_skip: None })
+        let is_first_build = !Program::LAB.executable_in(&built_folder()).is_file();
+        Ok(Self { root, reopens: part.is_some(), part, jobs, is_first_build, run_to_skip: None })
     }
 }
 
-/// Returns true if cargo has built `lab` before, in which case the first round takes only seconds.
-fn is_lab_built() -> bool {
-    let name = format!("{}{}", Program::LAB.binary, std::env::consts::EXE_SUFFIX);
-    std::env::current_exe().is_ok_and(|guide| guide.with_file_name(name).is_file())
+/// Returns the root of the workspace that contains the current directory.
+///
+/// # Errors
+///
+/// If there is none.
+pub fn workspace() -> Result<PathBuf, String> {
+    let root = workspace_around(&std::env::current_dir().unwrap_or_default());
+    root.ok_or_else(|| "this folder is not in a Raftlab workspace; `cd` into one first".to_owned())
+}
+
+/// Returns the folder of this executable, in which cargo also puts the workspace's other programs.
+pub fn built_folder() -> PathBuf {
+    let mut path = std::env::current_exe().unwrap_or_default();
+    path.pop();
+    path
 }
 
 pub(crate) enum Event {

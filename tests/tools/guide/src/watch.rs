@@ -12,7 +12,6 @@ use plumbing::signals::{STOP_OR_HANG_UP, Signals};
 use crate::editor::{Editor, Place};
 use crate::listing::{self, Listing};
 use crate::round::{Event, Options, Request, Round};
-use crate::running_program;
 use crate::saves::Saves;
 use crate::screen::Screen;
 use crate::terminal::{Terminal, quits};
@@ -46,9 +45,6 @@ impl Watch {
         }
         let first_task =
             if request.is_first_build { FirstTask::find(&request.root, request.part.as_deref()) } else { None };
-        if cfg!(windows) {
-            running_program::move_aside();
-        }
         let (signals, saves) = (Signals::noting(STOP_OR_HANG_UP)?, Saves::new(&request.root));
         let failed = |error| format!("could not use the terminal ({error}); run `cargo lab next` after each save");
         let mut terminal = Terminal::enter().map_err(failed)?;

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 /// One of the binaries that implement the subcommands of `lab`.
@@ -19,7 +19,7 @@ pub struct Program {
 impl Program {
     /// The program that contains the student's code and the tests.
     pub const LAB: Self = Self { folder: "tests", package: "tests", binary: "lab" };
-    /// The program that implements `lab watch`, `lab next` and `lab hint`.
+    /// The program that `cargo lab` starts. It implements `lab watch`, `lab next` and `lab hint`.
     pub const GUIDE: Self = Self { folder: "tests/tools/guide", package: "guide", binary: "lab-guide" };
     /// The program that implements `lab submit`.
     pub const SUBMIT: Self = Self { folder: "tests/tools/submit", package: "submit", binary: "lab-submit" };
@@ -35,6 +35,11 @@ impl Program {
     /// Returns true if the workspace at `root` contains the program.
     pub fn is_in(self, root: &Path) -> bool {
         root.join(self.folder).join("Cargo.toml").is_file()
+    }
+
+    /// Returns the path that the program has once cargo has built it into `folder`, such as `target/debug`.
+    pub fn executable_in(self, folder: &Path) -> PathBuf {
+        folder.join(self.binary).with_extension(std::env::consts::EXE_EXTENSION)
     }
 
     /// Returns the arguments that select the program for `cargo build` or `cargo run`.

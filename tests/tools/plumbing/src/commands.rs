@@ -21,9 +21,9 @@ pub const ALL: &[Subcommand] = &[
     row(Program::GUIDE, "hint", "Like `next`, but also print the first hint"),
     row(Program::LAB, "list", "List the lab parts, their tests and their points"),
     row(Program::LAB, "run", "Run all tests, or the named parts and tests"),
-    row(Program::LAB, "report", "Combine saved results into one report card"),
+    row(Program::LAB, "report", "Combine saved sweeps, or report on a graded class"),
     row(Program::LAB, "replay", "Replay one run and record its events"),
-    row(Program::LAB, "why", "Explain one RPC, one log entry, or each change to a server's field"),
+    row(Program::LAB, "why", "List the lines that ran, or explain an RPC, an entry or a field"),
     row(Program::LAB, "debug", "Open a run in gdb or lldb at the line marked in its report"),
     row(Program::LAB, "shrink", "Find the smallest run that fails in the same way"),
     row(Program::LAB, "diff", "Show where two runs diverge"),
@@ -41,6 +41,9 @@ pub const ALL: &[Subcommand] = &[
     row(Program::AUDIT, "package", "Package the `lab` command for students, without the solution"),
     row(Program::AUDIT, "new", "Create a new lab from a template"),
 ];
+
+/// The sentence that follows the list of commands.
+pub const HELP_ADVICE: &str = "Run `cargo lab COMMAND --help` to see a command's options.";
 
 const fn row(program: Program, name: &'static str, summary: &'static str) -> Subcommand {
     Subcommand { program, name, summary }

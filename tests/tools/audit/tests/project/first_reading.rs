@@ -1,9 +1,5 @@
 //! Tests what a student sees before writing any code: the first pages, the help, search results and the first failure.
 
-#[path = "../../../../starter/src/last_build.rs"]
-mod last_build;
-
-use std::ffi::OsString;
 use std::fs;
 
 use plumbing::cargo::Program;
@@ -49,11 +45,9 @@ fn a_request_for_further_reading_is_noticed() {
 }
 
 #[test]
-fn the_starter_offers_a_watch_that_starts_without_the_students_code() {
-    let starter = starter("");
-    let alias = format!("\nguide = \"run {} --\"\n", Program::GUIDE.selection().join(" "));
-    assert!(text(&starter, ".cargo/config.toml").contains(&alias));
-    assert!(text(&starter, "README.md").contains("cargo guide watch"));
+fn the_starters_cargo_lab_starts_without_the_students_code() {
+    let alias = format!("\nlab = \"run {} --\"\n", Program::GUIDE.selection().join(" "));
+    assert!(text(&starter(""), ".cargo/config.toml").contains(&alias));
 }
 
 #[test]
@@ -98,7 +92,7 @@ fn searches_diffs_and_the_file_explorer_skip_the_framework() {
 fn the_alias_for_docs_opens_the_first_required_lab_and_includes_its_libraries() {
     for (parts, package) in [("", "raft"), ("3a", "kvraft"), ("1a", "single")] {
         let config = text(&starter(parts), ".cargo/config.toml");
-        assert!(config.contains(&format!("docs = \"doc --package {package}\"")), "{config}");
+        assert!(config.contains(&format!("docs = \"lab docs {package}\"")), "{config}");
     }
 }
 
@@ -153,23 +147,4 @@ fn a_browser_that_fails_is_reported_in_plain_words() {
     let output = lab.with("PATH", &lab.folder).run("replay step_timeouts_2a --seed 0 --html page.html --open");
     let output = output.exits(0).warns(&["could not start a browser", "page.html"]);
     assert!(!output.stderr.contains("ExitStatus"), "{output}");
-}
-
-#[test]
-fn the_installed_lab_uses_an_old_build_only_for_questions() {
-    for (line, topic, can_answer) in [
-        ("help run", Some("run"), false),
-        ("run 2a -h", Some("run"), false),
-        ("run -- --help", None, false),
-        ("run explain", None, false),
-        ("explain Leaders.4", None, true),
-    ] {
-        let words = Vec::from_iter(line.split(' ').map(OsString::from));
-        assert_eq!(last_build::help_topic(&words).map(|command| command.name), topic, "{line}");
-        assert_eq!(last_build::can_answer(&words), can_answer, "{line}");
-    }
-    let target = solution();
-    target.write(&format!("debug/lab{}", std::env::consts::EXE_SUFFIX), "");
-    let found = [Program::LAB, Program::GUIDE, Program::SUBMIT].map(|own| last_build::find(own, &target.folder));
-    assert_eq!(found.map(|file| file.is_some()), [true, true, false]);
 }

@@ -3,12 +3,12 @@
 //! `cargo lab` lists and launches these subcommands so that users have a single entry point. Each package is built only
 //! when it is needed. Packages that contain or depend on the solutions are not included in student workspaces.
 
-use std::io::IsTerminal;
 use std::path::Path;
 use std::process::ExitCode;
 
 use plumbing::cargo::{self, Program};
 use plumbing::commands::{self, Subcommand};
+use plumbing::launch;
 
 /// Returns true if `lab` itself implements the subcommand. This includes the guide's, since the guide is linked in.
 pub(super) fn is_built_in(command: &Subcommand) -> bool {
@@ -25,7 +25,7 @@ pub(super) fn extended(command: clap::Command, root: Option<&Path>) -> clap::Com
     let others = root.into_iter().flat_map(forwarded);
     let command = command.subcommands(others.map(|other| clap::Command::new(other.name).about(other.summary)));
     let template = commands::help_template(|listed| command.find_subcommand(listed.name).is_some());
-    command.help_template(template).after_help("Run `cargo lab COMMAND --help` to see a command's options.")
+    command.help_template(template).after_help(commands::HELP_ADVICE)
 }
 
 /// Runs another program of the workspace with the arguments of this process, if that program implements the subcommand.
@@ -46,9 +46,7 @@ pub(super) fn forward(root: &Path) -> Option<Result<ExitCode, String>> {
             root.display()
         )));
     }
-    // The build may take minutes, so show cargo's progress on a terminal.
-    let quiet = (!std::io::stderr().is_terminal()).then_some("--quiet");
-    Some(command.program.run(cargo::command().arg("run").args(quiet), root, &words).map_err(cargo::unstarted))
+    Some(command.program.run(&mut launch::cargo_run(), root, &words).map_err(cargo::unstarted))
 }
 
 fn has_built_this_program(root: &Path) -> bool {

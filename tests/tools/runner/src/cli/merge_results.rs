@@ -16,6 +16,9 @@ use crate::run::{Setting, note_signals};
 use grading::suites::{Registry, check_course};
 
 /// Combine the saved results of several `cargo lab run` commands into one report card.
+///
+/// Given folders that `lab grade` has written, `report` is another command: it reports on that class. Only an
+/// instructor's `lab` has it.
 #[derive(Args)]
 pub(super) struct ReportCommand {
     /// The results to merge. Each can be the number of an earlier sweep (1 for target/lab/1.ndjson), the path to its

@@ -32,6 +32,7 @@ mod replay;
 mod round;
 mod run;
 mod run_selector;
+mod running_program;
 mod saved_run_replay;
 mod scenario;
 mod shards;
@@ -152,6 +153,9 @@ pub fn main_with(registry: &Registry) -> ExitCode {
         Verb::Next(next) => next.execute(),
         Verb::Hint(hint) => hint.execute(),
         Verb::Round(round) => round.execute(registry),
+        Verb::List(list) if std::env::var_os(plumbing::launch::IS_LAST_BUILD).is_some() => {
+            check_course().and_then(|()| list.execute(registry))
+        }
         Verb::List(list) => with_own_code().and_then(|()| list.execute(registry)),
         Verb::Run(run) => with_own_code().and_then(|()| run.execute(registry)),
         Verb::Report(report) => check_course().and_then(|()| report.execute(registry)),

@@ -27,7 +27,7 @@ pub(super) fn forward(root: &Path, command: &ArgMatches, registry: &Registry) ->
     for name in names {
         for target in own_test::targets().iter().filter(|target| target.may_define_lab_test(&name)) {
             if cfg!(windows) {
-                guide::move_running_program_aside(); // Cargo may relink the running `lab` with the tests.
+                super::running_program::move_aside(); // Cargo may relink the running `lab` with the tests.
             }
             let program = launch::build(root, Some(&target.selection), &[])?;
             let Some(function) = function_of(&program, &name) else { continue };

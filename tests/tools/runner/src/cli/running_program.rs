@@ -1,4 +1,4 @@
-//! Lets cargo rebuild `lab` on Windows while `lab watch` is running.
+//! Lets cargo relink `lab` on Windows while `lab` builds the student's own tests.
 //!
 //! Windows does not allow a running executable to be replaced, but it does allow it to be renamed, so this module moves
 //! the file out of cargo's way.
@@ -12,7 +12,7 @@ use plumbing::cargo::Program;
 const ASIDE: &str = "watched";
 
 /// Renames the running executable if it is `lab`, along with cargo's other hard links to it.
-pub fn move_aside() {
+pub(super) fn move_aside() {
     let program = std::env::current_exe().unwrap_or_default();
     if let Some(folder) = profile_folder(&program).filter(|_| is_lab(&program)) {
         move_aside_below(folder);
