@@ -30,6 +30,7 @@ impl Stream {
     /// assert_eq!(a.next_u64(), b.next_u64());
     /// assert_ne!(a.next_u64(), Stream::new(7, "fault", 0, 4).next_u64());
     /// ```
+    #[inline] // Avoids hashing a constant name at run time, and copying the generator.
     pub fn new(seed: u64, name: &str, owner: u64, index: u64) -> Self {
         let mut key = [0; 32];
         key[..8].copy_from_slice(&seed.to_le_bytes());

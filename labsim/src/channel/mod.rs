@@ -256,6 +256,7 @@ impl<T> Sender<T> {
 
 impl<T> Receiver<T> {
     /// Receives the oldest message, blocking while the channel is empty.
+    #[inline] // Every extra stack frame slows down unwinding.
     #[track_caller]
     pub fn recv(&self) -> Result<T, RecvError> {
         self.receive(Timeout::Never).map_err(|_| RecvError)

@@ -169,7 +169,7 @@ impl<T> Channel<T> {
         let is_discarded = queue.receivers == 0 && (self.unread == Unread::DropWithReceivers || queue.senders == 0);
         let has_undeliverable = queue.receivers == 0 && !queue.messages.is_empty() && std::mem::needs_drop::<T>();
         // A message can own anything, even an end of this channel, so drop the messages only after unlocking the queue.
-        let unread = if is_discarded { std::mem::take(&mut queue.messages) } else { VecDeque::new() };
+        let unread = (is_discarded && !queue.messages.is_empty()).then(|| std::mem::take(&mut queue.messages));
         drop(queue);
         // If this end has outlived its simulation, there are no threads to wake.
         dispatch::in_simulation(|core| {
@@ -184,7 +184,9 @@ impl<T> Channel<T> {
                 }
             }
         });
-        drop_unread(unread);
+        if let Some(unread) = unread {
+            drop_unread(unread);
+        }
     }
 
     /// Returns the number of messages available to receive.

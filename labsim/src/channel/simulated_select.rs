@@ -138,7 +138,10 @@ pub(super) fn choose(
                 }
             }
         });
-        core.wait(why, place, wakes_at(operations, until));
+        if let Err(killed) = core.wait_from(core.now(), why, place, wakes_at(operations, until)) {
+            drop(unwound);
+            killed.unwind();
+        }
         unwound.cancel();
 
         // If another thread picked this one as its partner on a zero-capacity channel, that operation must be selected,

@@ -4,7 +4,6 @@
 //! may also have its own clock, which can drift or jump relative to this global one.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -41,8 +40,9 @@ pub(super) struct Clock {
     next_due: Cell<u64>,
     /// The number of timers that have woken a thread.
     timer_events: Cell<u64>,
-    /// Copies of the node clocks that have been changed, so that reading the time does not lock the node table.
-    node_clocks: RefCell<BTreeMap<NodeId, NodeClock>>,
+    /// Copies of the node clocks, up to the last node whose clock has been changed. With these, reading the time does not
+    /// lock the node table.
+    node_clocks: RefCell<Vec<NodeClock>>,
     was_used: Cell<bool>,
     last_std_reading: Cell<StdReading>,
 }
@@ -64,8 +64,8 @@ impl Clock {
     /// clock would never end. The jitter keeps two threads that run the same code from staying in lockstep.
     #[inline]
     pub(super) fn tick(&self, random_bits: u64) {
-        self.operations.set(self.operations.get() + 1);
-        self.now.set(self.now.get() + OPERATION_NANOS_MIN + (random_bits >> (64 - JITTER_BITS)));
+        self.operations.set(self.operations.get().wrapping_add(1));
+        self.now.set(self.now.get() + (OPERATION_NANOS_MIN + (random_bits >> (64 - JITTER_BITS))));
     }
 
     #[inline]
@@ -182,13 +182,18 @@ impl Core {
     #[cold]
     fn node_clock(&self) -> NodeClock {
         self.incarnation()
-            .and_then(|incarnation| self.clock.node_clocks.borrow().get(&incarnation.node).copied())
+            .and_then(|incarnation| self.clock.node_clocks.borrow().get(incarnation.node.0 as usize).copied())
             .unwrap_or_default()
     }
 
     /// Records a node's new clock and moves its timers, so that each expires when the new clock reaches its deadline.
     pub(crate) fn clock_changed(&self, node: NodeId, former: NodeClock, clock: NodeClock) {
-        self.clock.node_clocks.borrow_mut().insert(node, clock);
+        let mut clocks = self.clock.node_clocks.borrow_mut();
+        let count = clocks.len().max(node.0 as usize + 1);
+        clocks.resize(count, NodeClock::default());
+        clocks[node.0 as usize] = clock;
+        drop(clocks);
+
         let mut table = self.threads.borrow_mut();
         table.move_timers(node, |due| clock.when(if due == u64::MAX { due } else { former.reading(due) }));
         self.clock.set_next_due(table.next_due());

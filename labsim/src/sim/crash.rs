@@ -42,6 +42,21 @@ impl Kills {
     }
 }
 
+/// The running thread was killed while it was suspended, and has to [unwind](Self::unwind).
+///
+/// The unwinder needs thousands of instructions for each stack frame, and twice as many if the frame has something to
+/// drop. The functions in which most threads wait therefore clean up and return this error before they unwind.
+#[must_use = "a killed thread must unwind"]
+pub(crate) struct Killed;
+
+impl Killed {
+    /// Unwinds the running thread. This does not invoke the panic hook.
+    #[inline(always)]
+    pub(crate) fn unwind(self) -> ! {
+        resume_unwind(Box::new(Dying))
+    }
+}
+
 impl Core {
     /// Kills all threads that belong to `incarnation`. If the caller is one of them, this does not return, unless
     /// the caller is unwinding or running an observer. An observer finishes before its thread is unwound.
@@ -160,14 +175,8 @@ impl Core {
     /// which case the thread can return normally instead.
     pub(super) fn unwind_unless_panicking(&self) {
         if !std::thread::panicking() {
-            self.start_unwinding();
+            Killed.unwind();
         }
-    }
-
-    /// Unwinds the running thread after it has been killed. This does not invoke the panic hook.
-    #[inline(always)]
-    pub(super) fn start_unwinding(&self) -> ! {
-        resume_unwind(Box::new(Dying))
     }
 }
 
@@ -175,6 +184,6 @@ impl Core {
 fn while_panicking(f: impl FnMut()) {
     let _ = catch_unwind(AssertUnwindSafe(|| {
         let _call = OnDrop(f);
-        resume_unwind(Box::new(Dying))
+        Killed.unwind()
     }));
 }

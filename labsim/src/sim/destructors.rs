@@ -11,6 +11,7 @@
 use std::cell::Cell;
 
 use super::core::Core;
+use super::crash::Killed;
 use super::slot::{Sharing, Status, ThreadKey, WaitKind};
 use crate::base::ids::CallSite;
 
@@ -61,7 +62,7 @@ impl Core {
                     place,
                 );
             }
-            self.start_unwinding();
+            Killed.unwind();
         }
     }
 

@@ -63,6 +63,7 @@ mod wait_list;
 mod watchdog;
 
 pub(crate) use self::core::{Core, OUTSIDE};
+pub(crate) use self::crash::Killed;
 pub(crate) use self::current_simulation::{inside, with};
 pub(crate) use self::object_binding::Owner;
 pub use self::os::exit::exit;

@@ -59,7 +59,7 @@ impl PreemptionState {
     /// Counts one preemption point and returns true if housekeeping is due.
     #[inline]
     fn count_down(&self) -> bool {
-        self.countdown.set(self.countdown.get() - 1);
+        self.countdown.set(self.countdown.get().wrapping_sub(1));
         self.countdown.get() == 0
     }
 }
@@ -82,8 +82,22 @@ impl Core {
         self.report_progress();
         let is_housekeeping_due = self.preemption.count_down();
         if is_housekeeping_due || self.clock.may_have_expired_timers() || self.detectors.has_stop_request() {
-            self.do_housekeeping(place);
+            // Both branches end in a call, so that this function needs no stack frame.
+            self.end_point_after_housekeeping(point, place, bits);
+        } else {
+            self.end_point(point, place, bits);
         }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn end_point_after_housekeeping(&self, point: Point, place: CallSite, bits: u64) {
+        self.do_housekeeping(place);
+        self.end_point(point, place, bits);
+    }
+
+    #[inline(always)]
+    fn end_point(&self, point: Point, place: CallSite, bits: u64) {
         if u64::from(bits as u32) < self.preemption.share_of_points {
             self.consider_preemption(point, false, place);
         }
@@ -109,8 +123,6 @@ impl Core {
     }
 
     /// Does the main loop's periodic work on behalf of a thread that keeps running without returning to the scheduler.
-    #[cold]
-    #[inline(never)]
     fn do_housekeeping(&self, place: CallSite) {
         self.preemption.countdown.set(CHECK_EVERY);
         if self.must_not_switch() {
@@ -150,7 +162,7 @@ impl Core {
     /// a while. `with_lock` is true for a point from `point_with_lock`.
     #[inline(never)]
     fn consider_preemption(&self, point: Point, with_lock: bool, place: CallSite) {
-        if self.must_not_switch() || self.is_unwinding() {
+        if !self.is_running_normally() {
             return;
         }
         if self.delays_at_point() {
@@ -164,8 +176,12 @@ impl Core {
         let new_rank = self.running.draw(|draws| ready.strategy.at_point(point, lowest_rank, scheduling, draws));
         let Some(rank) = new_rank else { return };
         drop(table);
+        self.preempt_if_kept(rank, with_lock, place);
+    }
 
-        // Shrinking may have removed this preemption from the run.
+    /// Preempts the running thread, unless shrinking has removed this preemption from the run.
+    #[inline(never)] // Most points do not get here, and should not pay for this function's stack frame.
+    fn preempt_if_kept(&self, rank: u64, with_lock: bool, place: CallSite) {
         let text = || format!("is preempted at {place}{}", if with_lock { ", with the lock held" } else { "" });
         let is_kept = self.decide_for_thread(Kind::Preemption, with_lock, text);
         if is_kept {

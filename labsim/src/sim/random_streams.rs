@@ -33,7 +33,7 @@ impl Draws {
     /// the point's number, so extra draws at one point do not change those at later points.
     #[inline]
     pub(super) fn next_point(&mut self) -> u64 {
-        self.points += 1;
+        self.points = self.points.wrapping_add(1);
         self.last = self.key.wrapping_add(self.points);
         self.next()
     }

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use super::core::Core;
+use super::crash::Killed;
 use super::slot::{Status, ThreadKey, WaitKind, Waiter};
 use super::thread_table::ThreadTable;
 use crate::base::decision::Kind;
@@ -43,21 +44,33 @@ impl Core {
     /// The caller must already have stored the result of `next_wait` where the waking thread can find it.
     #[inline(always)] // Every extra stack frame slows down unwinding.
     pub(crate) fn wait(&self, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
-        self.wait_from(self.now(), why, place, until)
+        match self.wait_from(self.now(), why, place, until) {
+            Ok(timed_out) => timed_out,
+            Err(killed) => killed.unwind(),
+        }
     }
 
-    /// Blocks the running thread until it is woken, or until its node's clock shows `until`. Returns true on a timeout.
-    /// The wait counts as having begun at `since`, so that a thread that resumes an interrupted wait keeps its total
-    /// waiting time.
+    /// Like [`wait`](Self::wait), but leaves the unwinding to the caller if the thread is killed during the wait. The
+    /// wait counts as having begun at `since`, so that a thread that resumes an interrupted wait keeps its total waiting
+    /// time.
     #[inline(always)]
-    pub(crate) fn wait_from(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
+    pub(crate) fn wait_from(
+        &self,
+        since: u64,
+        why: WaitKind,
+        place: CallSite,
+        until: Option<u64>,
+    ) -> Result<bool, Killed> {
         self.wait_in_world(since, why, place, until.map(|until| self.to_global_time(until)))
     }
 
     /// Sleeps for `duration` on the simulation's global clock, regardless of the node's own clock.
     pub(crate) fn sleep_in_world(&self, duration: Duration, place: CallSite) {
         let now = self.now();
-        self.wait_in_world(now, WaitKind::World, place, Some(now.saturating_add(nanos(duration.as_nanos()))));
+        let until = now.saturating_add(nanos(duration.as_nanos()));
+        if let Err(killed) = self.wait_in_world(now, WaitKind::World, place, Some(until)) {
+            killed.unwind();
+        }
     }
 
     /// Sleeps for `duration` on the simulation's global clock. If the thread is killed meanwhile, returns false instead
@@ -79,10 +92,12 @@ impl Core {
 
     /// Blocks until woken, or until the simulation's global clock shows `until`. Returns true on a timeout.
     #[inline(always)]
-    fn wait_in_world(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
+    fn wait_in_world(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> Result<bool, Killed> {
         let event = self.begin_wait(since, why, place, until);
-        self.suspend();
-        self.end_wait(event, since, why, place)
+        if !self.suspend_without_unwinding() {
+            return Err(Killed);
+        }
+        Ok(self.end_wait(event, since, why, place))
     }
 
     /// Marks the running thread as waiting, and sets a timer if there is a deadline `until`. Returns the ID of the

@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 use std::rc::Rc;
 
 use super::core::Core;
+use super::crash::Killed;
 
 impl Core {
     /// Returns the running thread's value for `key`, created by `make` at first use. Returns `None` once it is
@@ -29,7 +30,7 @@ impl Core {
             let dropped = catch_unwind(AssertUnwindSafe(|| {
                 let _value = value;
                 if self.is_dying() {
-                    self.start_unwinding(); // Drop the value during unwinding, like the thread's other values.
+                    Killed.unwind(); // Drop the value during unwinding, like the thread's other values.
                 }
             }));
             if let Err(payload) = dropped

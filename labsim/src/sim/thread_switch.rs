@@ -8,6 +8,7 @@ use std::cell::Cell;
 use std::panic::Location;
 
 use super::core::Core;
+use super::crash::Killed;
 use super::fiber;
 use super::random_streams::Draws;
 use super::slot::{Status, WaitKind};
@@ -125,7 +126,7 @@ impl Core {
     #[inline(always)] // Every extra stack frame slows down unwinding.
     pub(super) fn suspend(&self) {
         if !self.suspend_without_unwinding() {
-            self.start_unwinding();
+            Killed.unwind();
         }
     }
 
@@ -159,10 +160,19 @@ impl Core {
         self.is_dying() || self.running.is_observing() || std::thread::panicking() && !self.config.rules.caught_panics
     }
 
-    /// Returns true if releasing a lock may now call its observer, the callback that inspects the protected data. That
-    /// is not allowed while the thread unwinds, or inside another observer.
+    /// Returns true unless the running thread is unwinding or running an observer callback. Only then may it be
+    /// preempted, or call the observer of a lock that it releases.
     #[inline]
-    pub(crate) fn may_observe(&self) -> bool {
+    pub(crate) fn is_running_normally(&self) -> bool {
+        if std::thread::panicking() {
+            return self.is_another_unwinding();
+        }
+        !self.is_dying() && !self.running.is_observing()
+    }
+
+    /// Implements `is_running_normally` while some thread is unwinding.
+    #[cold]
+    fn is_another_unwinding(&self) -> bool {
         !self.must_not_switch() && !self.is_unwinding()
     }
 

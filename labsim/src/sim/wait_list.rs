@@ -57,6 +57,7 @@ impl WaitList {
     }
 
     /// Wakes one waiter, chosen by the seed. Returns whether there was one.
+    #[inline]
     pub(crate) fn wake_one(&self, core: &Core) -> bool {
         !self.is_empty() && self.call_one(core).is_some()
     }
@@ -96,10 +97,13 @@ impl WaitList {
     }
 
     /// Wakes all waiters. Returns how many there were.
+    #[inline]
     pub(crate) fn wake_all(&self, core: &Core) -> usize {
-        if self.is_empty() {
-            return 0;
-        }
+        if self.is_empty() { 0 } else { self.wake_each(core) }
+    }
+
+    #[inline(never)] // Keeps `wake_all` small enough to be inlined.
+    fn wake_each(&self, core: &Core) -> usize {
         self.len.store(0, Ordering::Relaxed);
         self.entries.lock().drain(..).filter(|waiter| core.wake(*waiter)).count()
     }

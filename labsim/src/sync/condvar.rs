@@ -16,7 +16,7 @@ use super::opaque;
 use super::timed_lock_waits::{Timeout, WakeupGuard};
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
-use crate::sim::{self, Owner, WaitKind, WaitList};
+use crate::sim::{self, Killed, Owner, WaitKind, WaitList};
 use crate::time::Instant;
 use crate::{dispatch, real};
 
@@ -308,7 +308,11 @@ impl Condvar {
         };
         let waited =
             self.wait_simulated(&lock.state, &mut || leave_section().hold, timeout, place, why, &mut check_if_unlocked);
-        let Some((hold, timed_out)) = waited else { return WaitTimeoutResult { timed_out: true } };
+        let (hold, timed_out) = match waited {
+            Ok(Some(woken)) => woken,
+            Ok(None) => return WaitTimeoutResult { timed_out: true },
+            Err(killed) => killed.unwind(),
+        };
         *held = Some(MappedGuard { data: lock.data.try_lock().expect(FREE), hold });
         WaitTimeoutResult { timed_out }
     }
@@ -326,11 +330,11 @@ impl Condvar {
         place: CallSite,
         why: WaitKind,
         check: &mut dyn FnMut(),
-    ) -> Option<(Hold<'a>, bool)> {
+    ) -> Result<Option<(Hold<'a>, bool)>, Killed> {
         sim::with(|core| {
             self.owner.enter(core, place, || self.waiters.clear());
             if core.is_muted(place) && timeout.is_some() {
-                return None; // A killed thread's destructors must not block.
+                return Ok(None); // A killed thread's destructors must not block.
             }
             // Allow preemption just before the wait. If another thread changes the condition without holding the lock,
             // its notification can arrive at this point and be lost.
@@ -342,7 +346,7 @@ impl Condvar {
             let until = timeout.and_then(|timeout| core.deadline(timeout));
             let since = core.now();
             let timed_out = loop {
-                let timed_out = core.wait_from(since, why, place, until);
+                let timed_out = core.wait_from(since, why, place, until)?;
                 if !core.was_woken_to_check() {
                     break timed_out;
                 }
@@ -360,11 +364,11 @@ impl Condvar {
                 || LockRequest::Plain(lock).acquire(core, place, Timeout::Never).map(|hold| (hold, timed_out));
             if timed_out {
                 wakeup.disarm(true);
-                return reacquire();
+                return Ok(reacquire());
             }
             // Keep the wakeup guard until the lock is reacquired. If this thread is killed first, the guard forwards
             // the notification to another waiter.
-            reacquire().inspect(|_| wakeup.disarm(false))
+            Ok(reacquire().inspect(|_| wakeup.disarm(false)))
         })
     }
 }

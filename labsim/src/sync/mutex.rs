@@ -62,7 +62,7 @@ fn observe_if_consistent(is_partly_updated: &AtomicBool, watch: &Watch, show: &d
         return;
     }
     match mode() {
-        Mode::Simulated if sim::with(Core::may_observe) => sim::with(|core| core.observe(show)),
+        Mode::Simulated if sim::with(Core::is_running_normally) => sim::with(|core| core.observe(show)),
         Mode::Real | Mode::Outside if !std::thread::panicking() => real::observe(show),
         _ => is_partly_updated.store(dispatch::is_dying(), Ordering::Relaxed),
     }

@@ -82,8 +82,13 @@ impl Drop for WakeupGuard<'_> {
 /// after being woken, another waiter is woken instead.
 pub(crate) fn wait_in(list: &WaitList, core: &Core, why: WaitKind, place: CallSite, until: Option<u64>) {
     let wakeup = WakeupGuard::new(list, core);
-    let timed_out = core.wait(why, place, until);
-    wakeup.disarm(timed_out);
+    match core.wait_from(core.now(), why, place, until) {
+        Ok(timed_out) => wakeup.disarm(timed_out),
+        Err(killed) => {
+            drop(wakeup);
+            killed.unwind()
+        }
+    }
 }
 
 /// The retry loop that a simulated thread uses to acquire a lock. Calls `try_take`, and blocks in `wait` after each

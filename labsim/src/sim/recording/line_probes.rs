@@ -181,7 +181,7 @@ impl Unprintable {
 }
 
 fn send(signal: Signal<'_>) {
-    let observed = |core: &Core| core.may_observe().then(|| core.probe_position())?;
+    let observed = |core: &Core| core.is_running_normally().then(|| core.probe_position())?;
     let position = (mode() == Mode::Simulated).then(|| sim::with(observed));
     if let Some((listener, position)) = LISTENER.get().zip(position.flatten()) {
         listener(&position, signal);

@@ -25,11 +25,16 @@ impl Core {
     #[inline]
     pub(in crate::sim) fn record_printed(&self) {
         if self.config.record {
-            for line in self.take_printed() {
-                let mut fields = vec![("topic", PRINTED.into()), ("text", line.into())];
-                fields.extend(self.host().map(|host| ("server", host.node.into())));
-                self.add_event(Class::Detail, "note", Causes::Aside, fields);
-            }
+            self.add_printed_events();
+        }
+    }
+
+    #[cold]
+    fn add_printed_events(&self) {
+        for line in self.take_printed() {
+            let mut fields = vec![("topic", PRINTED.into()), ("text", line.into())];
+            fields.extend(self.host().map(|host| ("server", host.node.into())));
+            self.add_event(Class::Detail, "note", Causes::Aside, fields);
         }
     }
 

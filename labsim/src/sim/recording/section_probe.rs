@@ -71,7 +71,8 @@ impl Core {
     #[cold]
     pub(crate) fn sample(&self, access: Option<CallSite>, observe: &dyn Fn(Listener)) {
         let probe = &self.recording.probe;
-        let is_probed = probe.thread.get().is_some_and(|thread| thread == self.current_serial()) && self.may_observe();
+        let is_probed =
+            probe.thread.get().is_some_and(|thread| thread == self.current_serial()) && self.is_running_normally();
         let Some(listener) = probe.listener.borrow().clone().filter(|_| is_probed) else { return };
         let accesses = probe.accesses.borrow().clone();
         let forward = move |_: &Seen, _, value: &dyn Any| listener.lock()(&accesses, value);
