@@ -112,16 +112,17 @@ pub(crate) fn decode_message<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Dec
     // The bytes come from the program under test, so a corrupt length prefix must not trigger a huge allocation.
     // bincode's limit applies to the decoded size in memory, which can be up to 16 times the encoded size. The limit
     // must be a compile-time constant, so choose one of three based on the input size.
+    let mut rest = bytes;
     let decoded = if bytes.len() <= SMALL_BYTES {
-        decode_within::<T, { 16 * SMALL_BYTES }>(bytes)
+        decode_within::<T, { 16 * SMALL_BYTES }>(Source(&mut rest))
     } else if bytes.len() <= LARGE_BYTES {
-        decode_within::<T, { LARGE_BYTES.saturating_mul(16) }>(bytes)
+        decode_within::<T, { LARGE_BYTES.saturating_mul(16) }>(Source(&mut rest))
     } else {
-        decode_within::<T, { usize::MAX }>(bytes)
+        decode_within::<T, { usize::MAX }>(Source(&mut rest))
     };
     match decoded {
-        Ok((value, used)) if used == bytes.len() => Ok(value),
-        Ok((_, used)) => Err(DecodeError { why: format!("{} bytes are left over", bytes.len() - used) }),
+        Ok(value) if rest.is_empty() => Ok(value),
+        Ok(_) => Err(DecodeError { why: format!("{} bytes are left over", rest.len()) }),
         Err(error) => Err(DecodeError { why: error.to_string() }),
     }
 }
@@ -145,12 +146,40 @@ const SMALL_BYTES: usize = 4 << 20;
 /// The size above which input is decoded without a memory limit. Every snapshot is smaller.
 const LARGE_BYTES: usize = 1 << 30;
 
-/// Decodes a value, and fails if it would take more than `LIMIT` bytes in memory. Returns the value and the number of
-/// input bytes that were consumed.
+/// Decodes a value, and fails if it would take more than `LIMIT` bytes in memory.
 fn decode_within<T: DeserializeOwned, const LIMIT: usize>(
-    bytes: &[u8],
-) -> Result<(T, usize), bincode::error::DecodeError> {
-    bincode::serde::decode_from_slice(bytes, bincode::config::standard().with_limit::<LIMIT>())
+    source: Source<'_, '_>,
+) -> Result<T, bincode::error::DecodeError> {
+    bincode::serde::decode_from_reader(source, bincode::config::standard().with_limit::<LIMIT>())
+}
+
+/// The input that `decode` has yet to read. Unlike bincode's own reader, this type is not inlined, so it is compiled at
+/// this crate's optimization level.
+struct Source<'a, 'b>(&'a mut &'b [u8]);
+
+impl Source<'_, '_> {
+    #[inline(never)] // Keeps the common case in `read` short.
+    fn read_many(&mut self, bytes: &mut [u8]) -> Result<(), bincode::error::DecodeError> {
+        let Some(read) = self.0.split_off(..bytes.len()) else {
+            return Err(bincode::error::DecodeError::UnexpectedEnd { additional: bytes.len() - self.0.len() });
+        };
+        bytes.copy_from_slice(read);
+        Ok(())
+    }
+}
+
+impl bincode::de::read::Reader for Source<'_, '_> {
+    #[inline(never)]
+    fn read(&mut self, bytes: &mut [u8]) -> Result<(), bincode::error::DecodeError> {
+        // Most reads are a single byte.
+        if let [byte] = bytes
+            && let Some(first) = self.0.split_off_first()
+        {
+            *byte = *first;
+            return Ok(());
+        }
+        self.read_many(bytes)
+    }
 }
 
 /// The error returned by [`decode`] when the bytes do not encode a value of the requested type.

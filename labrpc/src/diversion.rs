@@ -42,7 +42,11 @@ impl Diversions {
     /// Applies a message's diversions on top of the `fate` chosen by its link.
     pub(crate) fn apply(&self, call: CallId, phase: CallPhase, fate: Fate) -> Decision {
         let mut decision = Decision { fate, layer: Cause::Link, diversion_delay: Duration::ZERO };
-        for diversion in self.0.lock().remove(&(call.number, phase)).unwrap_or_default() {
+        let mut pending = self.0.lock();
+        if pending.is_empty() {
+            return decision; // Most tests divert nothing.
+        }
+        for diversion in pending.remove(&(call.number, phase)).unwrap_or_default() {
             match (diversion, &mut decision.fate) {
                 (_, Fate::Cut | Fate::Lost) => {}
                 (Diversion::Delay(delay), _) => decision.diversion_delay += delay,

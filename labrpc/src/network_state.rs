@@ -54,7 +54,16 @@ impl NetworkState {
 
     /// Applies the faults registered with `Network::add_fault` to an arriving message. Returns the resulting bytes, or
     /// `None` if a fault drops the message.
+    #[inline]
     pub(crate) fn apply_arrival_faults(&self, call: CallId, leg: Leg, bytes: Vec<u8>) -> Option<Arrived> {
+        if self.faults.iter().next().is_none() {
+            return Some(Arrived { bytes, is_changed: false });
+        }
+        self.apply_each_fault(call, leg, bytes)
+    }
+
+    #[inline(never)] // Most tests have no arrival faults.
+    fn apply_each_fault(&self, call: CallId, leg: Leg, bytes: Vec<u8>) -> Option<Arrived> {
         // Shrinking replays a failed run with some faults removed. Only then do we need a copy of the original bytes.
         let original = decision::may_omit().then(|| bytes.clone());
         let arrived = Arrival::new(call, leg, bytes).apply_faults(self.faults.iter());

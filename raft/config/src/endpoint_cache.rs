@@ -23,10 +23,11 @@ impl Ends {
     /// Returns the RPC endpoint for `server`, and creates it if none is cached for this `address`.
     pub fn get(&self, server: u32, address: &str) -> ClientEnd {
         let mut ends = self.0.lock();
-        if ends.get(&server).is_none_or(|(known, _)| known != address) {
-            let end = ends[&0].1.to(address);
-            ends.insert(server, (address.to_owned(), end));
+        if let Some((_, end)) = ends.get(&server).filter(|(known, _)| known == address) {
+            return end.clone();
         }
-        ends[&server].1.clone()
+        let end = ends[&0].1.to(address);
+        ends.insert(server, (address.to_owned(), end.clone()));
+        end
     }
 }
