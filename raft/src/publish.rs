@@ -55,25 +55,38 @@ impl Publisher {
 
     fn publish(&mut self, state: StateView<'_>) -> View {
         let StateView { base, entries, .. } = state;
-        let changed_from = self.note(base.index, entries);
-        let new = &entries[slot(base.index, changed_from)..];
+        let last = EntryId {
+            term: entries.last().map_or(base.term, |entry| entry.term),
+            index: base.index + entries.len() as Index,
+        };
+        let (changed_from, changed) = if self.is_unchanged(base.index, entries) {
+            (last.index + 1, Vec::new())
+        } else {
+            let from = self.note(base.index, entries);
+            (from, entries[slot(base.index, from)..].iter().map(Shown::of).collect())
+        };
         View {
             server: state.server,
             term: state.term,
             role: state.role,
             voted_for: state.voted_for,
-            last: EntryId {
-                term: entries.last().map_or(base.term, |entry| entry.term),
-                index: base.index + entries.len() as Index,
-            },
+            last,
             base,
             commit_index: state.commit_index,
             last_applied: state.last_applied,
             changed_from,
-            changed: new.iter().map(Shown::of).collect(),
+            changed,
             progress: state.progress,
             election_deadline: state.election_deadline,
         }
+    }
+
+    /// Returns true if the log is the one in the last published view, as it is after most critical sections. This is a
+    /// shortcut for [`note`](Self::note), which would find no change.
+    #[inline]
+    fn is_unchanged(&self, base: Index, entries: &[Entry]) -> bool {
+        let has_same_bounds = base == self.base && entries.len() == self.terms.len();
+        has_same_bounds && entries.last().map(|entry| entry.term) == self.terms.last().copied()
     }
 
     /// Compares the log with the one in the last published view, and returns the first index that has changed. `base`
@@ -156,7 +169,10 @@ mod tests {
                 log.drain(..gone);
                 base += gone as Index;
 
+                let is_unchanged = publisher.is_unchanged(base, &log);
+                let before = (publisher.base, publisher.terms.clone());
                 let from = publisher.note(base, &log);
+                assert_eq!(is_unchanged, before == (base, publisher.terms.clone()));
                 folded.resize(usize::try_from(base).unwrap().max(folded.len()), 0);
                 folded.truncate(usize::try_from(from - 1).unwrap());
                 folded.extend(log[slot(base, from)..].iter().map(|entry| entry.term));

@@ -73,16 +73,17 @@ impl Student for Own {
         if ARE_VIEWS_HIDDEN.load(Ordering::Relaxed) {
             return;
         }
-        let mut buffers = Default::default();
+        let mut converted = blank_view();
         watch::subscribe_with_owner(move |seen, owner, view: &raft::View| {
-            let view = published(view, std::mem::take(&mut buffers));
-            listener(seen, owner, &view);
-            buffers = (view.changed, view.progress);
+            convert_view(view, &mut converted);
+            listener(seen, owner, &converted);
         });
     }
 
     fn view(&self, value: &dyn Any) -> Option<known::View> {
-        Some(published(value.downcast_ref()?, Default::default()))
+        let mut converted = blank_view();
+        convert_view(value.downcast_ref()?, &mut converted);
+        Some(converted)
     }
 
     fn vote_requester(&self, template: &dyn Message) -> Option<Arc<dyn VoteRequester>> {
@@ -105,12 +106,11 @@ impl Student for Own {
     fn read(&self, message: &dyn Message) -> Option<Contents> {
         let message: &dyn Any = message;
         Some(if let Some(args) = message.downcast_ref::<raft::AppendEntriesArgs>() {
-            let entry = |entry: &raft::Entry| known::Entry { term: entry.term, command: entry.command.clone() };
             Contents::AppendEntriesArgs(known::AppendEntriesArgs {
                 term: args.term,
                 leader: server(args.leader),
                 prev: id(args.prev),
-                entries: args.entries.iter().map(entry).collect(),
+                entries: if args.entries.is_empty() { Vec::new() } else { entries(&args.entries) },
                 leader_commit: args.leader_commit,
             })
         } else if let Some(reply) = message.downcast_ref::<raft::AppendEntriesReply>() {
@@ -182,36 +182,53 @@ fn applied(message: raft::ApplyMsg) -> known::ApplyMsg {
     }
 }
 
-/// Converts the view that the student's Raft publishes into the tests' own `View` type. `buffers` are the vectors of
-/// the previous view, which are reused to save allocations.
-#[inline]
-fn published(view: &raft::View, buffers: (Vec<known::Shown>, Vec<known::PeerProgress>)) -> known::View {
-    let (mut changed, mut progress) = buffers;
-    changed.clear();
-    for entry in &view.changed {
-        changed.push(known::Shown { term: entry.term, digest: entry.digest });
-    }
-    progress.clear();
-    for peer in &view.progress {
-        progress.push(known::PeerProgress { server: server(peer.server), next: peer.next, matched: peer.matched });
-    }
+/// Returns a view for `convert_view` to overwrite.
+fn blank_view() -> known::View {
     known::View {
-        server: server(view.server),
-        term: view.term,
-        role: match view.role {
-            raft::RoleName::Follower => known::RoleName::Follower,
-            raft::RoleName::Candidate => known::RoleName::Candidate,
-            raft::RoleName::Leader => known::RoleName::Leader,
-        },
-        voted_for: view.voted_for.map(server),
-        last: id(view.last),
-        base: id(view.base),
-        commit_index: view.commit_index,
-        last_applied: view.last_applied,
-        changed_from: view.changed_from,
-        changed,
-        progress,
-        election_deadline: view.election_deadline,
+        server: known::ServerId(0),
+        term: 0,
+        role: known::RoleName::Follower,
+        voted_for: None,
+        last: known::EntryId::default(),
+        base: known::EntryId::default(),
+        commit_index: 0,
+        last_applied: 0,
+        changed_from: 0,
+        changed: Vec::new(),
+        progress: Vec::new(),
+        election_deadline: None,
+    }
+}
+
+/// Copies the view that the student's Raft publishes into the tests' own `View` type. This happens at every unlock, so
+/// it reuses the vectors of the previous view.
+#[inline]
+fn convert_view(view: &raft::View, converted: &mut known::View) {
+    converted.server = server(view.server);
+    converted.term = view.term;
+    converted.role = match view.role {
+        raft::RoleName::Follower => known::RoleName::Follower,
+        raft::RoleName::Candidate => known::RoleName::Candidate,
+        raft::RoleName::Leader => known::RoleName::Leader,
+    };
+    converted.voted_for = view.voted_for.map(server);
+    converted.last = id(view.last);
+    converted.base = id(view.base);
+    converted.commit_index = view.commit_index;
+    converted.last_applied = view.last_applied;
+    converted.changed_from = view.changed_from;
+    converted.election_deadline = view.election_deadline;
+    converted.changed.clear();
+    for entry in &view.changed {
+        converted.changed.push(known::Shown { term: entry.term, digest: entry.digest });
+    }
+    converted.progress.clear();
+    for peer in &view.progress {
+        converted.progress.push(known::PeerProgress {
+            server: server(peer.server),
+            next: peer.next,
+            matched: peer.matched,
+        });
     }
 }
 
@@ -229,10 +246,16 @@ impl VoteRequester for EncodedVoteRequest {
     }
 }
 
+fn entries(entries: &[raft::Entry]) -> Vec<known::Entry> {
+    entries.iter().map(|entry| known::Entry { term: entry.term, command: entry.command.clone() }).collect()
+}
+
+#[inline]
 fn server(server: raft::ServerId) -> known::ServerId {
     known::ServerId(server.0)
 }
 
+#[inline]
 fn id(id: raft::EntryId) -> known::EntryId {
     known::EntryId { term: id.term, index: id.index }
 }
