@@ -20,12 +20,11 @@ use raft_interface::{Bytes, Index, ServerId, Settings, StartError, Term};
 use crate::events;
 use crate::student::{self, Start};
 use crate::topology::GroupLayout;
-use crate::watch::{self, Applies, Coverage, Watchers};
+use crate::watch::{self, Applies, Coverage, Memory, Watchers};
 use testbed::{Group, Host, THREAD_START_US, Testbed};
 
 use self::clients::Clients;
 use self::observer::Observer;
-use self::retained_commands::Memory;
 
 mod agreement;
 mod bursts;
@@ -39,7 +38,6 @@ mod forwarded_methods;
 mod leader_checks;
 mod membership_requests;
 mod observer;
-mod retained_commands;
 mod run_artifacts;
 mod server_lifecycle;
 mod setup;
@@ -266,6 +264,12 @@ impl RaftGroup {
     /// Returns a random command, which in practice differs from all earlier ones.
     pub fn any_command(&self) -> Bytes {
         self.shared.memory.command(decimal(self.any_number()))
+    }
+
+    /// Returns how many commands from [`RaftGroup::any_command`] are still in memory, in a log, a message or the
+    /// caller.
+    pub fn commands_held(&self) -> u64 {
+        self.shared.memory.held()
     }
 
     fn raft(&self, server: usize) -> Option<Arc<dyn student::Server>> {

@@ -45,6 +45,9 @@ impl Log {
     /// and the entries themselves. Entries that were compacted into a snapshot do not count as truncated.
     pub fn fold(&mut self, view: &View) -> Option<(Index, Vec<Shown>)> {
         let from = view.changed_from.max(view.base.index + 1).max(self.base.index + 1);
+        if view.changed.is_empty() && view.base == self.base && from > self.last().index {
+            return None; // Most views change something other than the log.
+        }
         let removed = self.truncate(from);
         self.compact(view.base);
         self.extend(&view.changed);

@@ -6,8 +6,8 @@
 //! pending from its arrival until the reply is sent, and the reply may reflect the server's state at any point in
 //! between.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
@@ -63,7 +63,7 @@ pub(crate) struct ClusterModel {
     /// True once any server has published a view.
     pub(super) has_views: bool,
     /// True once the run has continued after a safety violation.
-    pub(super) has_violation: AtomicBool,
+    pub(super) has_violation: Cell<bool>,
 }
 
 /// The first commit of a log index by any server, which decides which entry is committed there.
@@ -113,7 +113,7 @@ impl ClusterModel {
     /// Returns true unless the run has continued after a safety violation. Most watchers assume that all earlier events
     /// were legal, and are not called after a violation.
     pub(super) fn is_intact(&self) -> bool {
-        !self.has_violation.load(Ordering::Relaxed)
+        !self.has_violation.get()
     }
 
     /// Returns true if the checks for a Raft that publishes no views apply.

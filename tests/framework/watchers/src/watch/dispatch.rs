@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use labrpc::{CallPhase, Network, ObservedMessage};
@@ -579,7 +578,9 @@ fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Re
     finding.notes.extend(pre_vote_detection::hint(model, &finding));
     let (Some(log), class) = (log, finding.class()) else { return Err(finding) };
     log.admit(finding)?;
-    model.has_violation.fetch_or(class != Class::Warning, Ordering::Relaxed);
+    if class != Class::Warning {
+        model.has_violation.set(true);
+    }
     Ok(())
 }
 

@@ -53,6 +53,7 @@
 //! | `cluster_model.rs`, `server_model.rs` | track each server's views |
 //! | `saved_state_estimate.rs` | estimates what each server's disk may contain |
 //! | `piled_up_calls.rs` | adds a remark if many threads keep repeating an unanswered call |
+//! | `retained_commands.rs` | counts the test's commands that are still in memory |
 //! | `pending_requests.rs` | tracks the requests that each server has not answered yet |
 //! | `dispatch.rs`, `watcher.rs` | pass each event to the watchers in a fixed order |
 //! | `deferred_events.rs` | postpones some checks until a server's critical section has ended |
@@ -115,6 +116,7 @@ mod pre_vote_detection;
 mod progress_history;
 mod recovery_check;
 mod restored_log;
+mod retained_commands;
 mod saved_state_estimate;
 mod send_deadline;
 mod server_map;
@@ -159,6 +161,7 @@ pub(crate) use self::persist_before_send::{Persisted, Promise};
 pub use self::piled_up_calls::watch_for_piled_up_calls;
 pub(crate) use self::progress_history::Liveness;
 pub(crate) use self::recovery_check::RecoveryCheck;
+pub use self::retained_commands::Memory;
 pub(crate) use self::saved_state_estimate::OnDisk;
 pub(crate) use self::send_deadline::SendDeadline;
 pub(crate) use self::server_model::ViewDiff;

@@ -120,7 +120,9 @@ impl Injector {
             && matches!(student().read(value), Some(Contents::AppendEntriesArgs(args)) if !args.entries.is_empty());
         let call = self.with_script(|state| {
             let index = message.call as usize;
-            state.calls.resize(state.calls.len().max(index + 1), Call::default());
+            if index >= state.calls.len() {
+                state.calls.resize(2 * index + 1, Call::default());
+            }
             if phase == Phase::Sends {
                 let count = state.counts.entry((caller, server, method)).or_default();
                 *count += 1;

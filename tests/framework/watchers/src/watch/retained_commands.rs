@@ -10,11 +10,9 @@ use std::sync::Arc;
 
 use raft_interface::Bytes;
 
-use super::RaftGroup;
-
 /// Creates test commands and counts those still in memory. Each command holds a clone of the `Arc` until it is dropped.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Memory(Arc<()>);
+pub struct Memory(Arc<()>);
 
 /// The bytes of one command, with a handle that keeps the command counted until it is dropped.
 struct Counted {
@@ -29,20 +27,14 @@ impl AsRef<[u8]> for Counted {
 }
 
 impl Memory {
-    pub(super) fn command(&self, bytes: Vec<u8>) -> Bytes {
+    /// Creates a command that is counted until its last clone is dropped.
+    pub fn command(&self, bytes: Vec<u8>) -> Bytes {
         Bytes::from_owner(Counted { bytes, _held: self.clone() })
     }
 
-    fn held(&self) -> u64 {
+    /// Returns the number of commands that are still in memory.
+    pub fn held(&self) -> u64 {
         Arc::strong_count(&self.0) as u64 - 1
-    }
-}
-
-impl RaftGroup {
-    /// Returns how many commands from [`RaftGroup::any_command`] are still in memory, in a log, a message or the
-    /// caller.
-    pub fn commands_held(&self) -> u64 {
-        self.shared.memory.held()
     }
 }
 
