@@ -22,6 +22,9 @@
 
 use std::fmt;
 
+use bincode::de::read::{BorrowReader, Reader};
+use bincode::de::{BorrowDecode, Decoder, DecoderImpl};
+use bincode::serde::BorrowCompat;
 use labsim::record::{self, flow};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -112,17 +115,16 @@ pub(crate) fn decode_message<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Dec
     // The bytes come from the program under test, so a corrupt length prefix must not trigger a huge allocation.
     // bincode's limit applies to the decoded size in memory, which can be up to 16 times the encoded size. The limit
     // must be a compile-time constant, so choose one of three based on the input size.
-    let mut rest = bytes;
     let decoded = if bytes.len() <= SMALL_BYTES {
-        decode_within::<T, { 16 * SMALL_BYTES }>(Source(&mut rest))
+        decode_within::<T, { 16 * SMALL_BYTES }>(bytes)
     } else if bytes.len() <= LARGE_BYTES {
-        decode_within::<T, { LARGE_BYTES.saturating_mul(16) }>(Source(&mut rest))
+        decode_within::<T, { LARGE_BYTES.saturating_mul(16) }>(bytes)
     } else {
-        decode_within::<T, { usize::MAX }>(Source(&mut rest))
+        decode_within::<T, { usize::MAX }>(bytes)
     };
     match decoded {
-        Ok(value) if rest.is_empty() => Ok(value),
-        Ok(_) => Err(DecodeError { why: format!("{} bytes are left over", rest.len()) }),
+        Ok((value, 0)) => Ok(value),
+        Ok((_, left)) => Err(DecodeError { why: format!("{left} bytes are left over") }),
         Err(error) => Err(DecodeError { why: error.to_string() }),
     }
 }
@@ -146,30 +148,29 @@ const SMALL_BYTES: usize = 4 << 20;
 /// The size above which input is decoded without a memory limit. Every snapshot is smaller.
 const LARGE_BYTES: usize = 1 << 30;
 
-/// Decodes a value, and fails if it would take more than `LIMIT` bytes in memory.
+/// Decodes a value, and fails if it would take more than `LIMIT` bytes in memory. Returns the value and the number of
+/// input bytes that are left over.
 fn decode_within<T: DeserializeOwned, const LIMIT: usize>(
-    source: Source<'_, '_>,
-) -> Result<T, bincode::error::DecodeError> {
-    bincode::serde::decode_from_reader(source, bincode::config::standard().with_limit::<LIMIT>())
+    bytes: &[u8],
+) -> Result<(T, usize), bincode::error::DecodeError> {
+    let mut decoder = DecoderImpl::new(Source(bytes), bincode::config::standard().with_limit::<LIMIT>(), ());
+    let BorrowCompat(value) = BorrowCompat::borrow_decode(&mut decoder)?;
+    Ok((value, decoder.reader().0.len()))
 }
 
-/// The input that `decode` has yet to read. Unlike bincode's own reader, this type is not inlined, so it is compiled at
-/// this crate's optimization level.
-struct Source<'a, 'b>(&'a mut &'b [u8]);
+/// The input that `decode` has yet to read. Unlike bincode's own reader, it is not inlined into the calling crate, so it
+/// is compiled at this crate's optimization level.
+struct Source<'a>(&'a [u8]);
 
-impl Source<'_, '_> {
+impl Source<'_> {
     #[inline(never)] // Keeps the common case in `read` short.
     fn read_many(&mut self, bytes: &mut [u8]) -> Result<(), bincode::error::DecodeError> {
-        let Some(read) = self.0.split_off(..bytes.len()) else {
-            return Err(bincode::error::DecodeError::UnexpectedEnd { additional: bytes.len() - self.0.len() });
-        };
-        bytes.copy_from_slice(read);
+        bytes.copy_from_slice(self.take_bytes(bytes.len())?);
         Ok(())
     }
 }
 
-impl bincode::de::read::Reader for Source<'_, '_> {
-    #[inline(never)]
+impl Reader for Source<'_> {
     fn read(&mut self, bytes: &mut [u8]) -> Result<(), bincode::error::DecodeError> {
         // Most reads are a single byte.
         if let [byte] = bytes
@@ -179,6 +180,13 @@ impl bincode::de::read::Reader for Source<'_, '_> {
             return Ok(());
         }
         self.read_many(bytes)
+    }
+}
+
+impl<'a> BorrowReader<'a> for Source<'a> {
+    fn take_bytes(&mut self, length: usize) -> Result<&'a [u8], bincode::error::DecodeError> {
+        let additional = length.saturating_sub(self.0.len());
+        self.0.split_off(..length).ok_or(bincode::error::DecodeError::UnexpectedEnd { additional })
     }
 }
 
@@ -220,6 +228,20 @@ mod tests {
         for len in 0..bytes.len() {
             assert!(decode::<Value>(&bytes[..len]).is_err(), "{len} bytes of {} were taken", bytes.len());
         }
+    }
+
+    /// A hand-written `Deserialize` often borrows a string or bytes, and converts them to an owned value.
+    #[test]
+    fn a_value_may_borrow_its_input_while_it_is_decoded() {
+        #[derive(PartialEq, Debug)]
+        struct Lengths(usize, usize);
+        impl<'de> serde::Deserialize<'de> for Lengths {
+            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                let (text, bytes) = <(&str, &[u8])>::deserialize(deserializer)?;
+                Ok(Self(text.len(), bytes.len()))
+            }
+        }
+        assert_eq!(decode(&encode(&("text", vec![1u8, 2]))), Ok(Lengths(4, 2)));
     }
 
     #[test]
