@@ -32,8 +32,10 @@ impl NodeClock {
 
     /// Returns the clock's reading at the true time `now`.
     pub(crate) fn reading(self, now: u64) -> u64 {
-        let passed = u128::from(now.saturating_sub(self.changed_at));
-        let counted = nanos(passed * self.nanos_per_million() / MILLION);
+        let passed = now.saturating_sub(self.changed_at);
+        // Most clocks do not drift, and need no 128-bit division.
+        let counted =
+            if self.rate_ppm == 0 { passed } else { nanos(u128::from(passed) * self.nanos_per_million() / MILLION) };
         self.reading_at_change.saturating_add(counted)
     }
 

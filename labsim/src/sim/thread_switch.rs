@@ -75,6 +75,7 @@ impl RunningThread {
 
 impl Core {
     /// Runs the thread in `slot` until it blocks, exits or is preempted. Returns true if it exited.
+    #[inline(always)]
     pub(super) fn switch_to(&self, slot: u32) -> bool {
         self.mix((u64::from(slot) << 48) ^ self.now());
         if self.config.trace {

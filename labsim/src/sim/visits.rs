@@ -53,8 +53,15 @@ impl Core {
     /// Aborts the running thread's visit by unwinding, if the visit is stranded.
     #[inline]
     pub(super) fn end_stranded_visit(&self) {
+        if self.ends_with_host() {
+            self.end_visit_if_host_crashed();
+        }
+    }
+
+    #[inline(never)] // Keeps `end_stranded_visit` small enough to be inlined.
+    fn end_visit_if_host_crashed(&self) {
         let has_crashed = |host: Incarnation| !self.world.is_current(host);
-        if self.ends_with_host() && self.may_end_visit() && self.host().is_some_and(has_crashed) {
+        if self.may_end_visit() && self.host().is_some_and(has_crashed) {
             resume_unwind(Box::new(Crashed));
         }
     }

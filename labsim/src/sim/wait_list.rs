@@ -79,8 +79,10 @@ impl WaitList {
     fn wake_chosen(&self, core: &Core, choose: impl Fn(usize) -> usize) -> Option<Waiter> {
         while !self.is_empty() {
             let mut entries = self.entries.lock();
-            let at = if entries.len() == 1 { 0 } else { choose(entries.len()) };
-            let waiter = entries.remove(at);
+            let waiter = match entries.len() {
+                1 => entries.pop()?,
+                count => entries.remove(choose(count)),
+            };
             self.len.store(entries.len(), Ordering::Relaxed);
             drop(entries); // Release the list before `wake` borrows the thread table.
             let is_woken = core.wake(waiter);

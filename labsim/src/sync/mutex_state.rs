@@ -68,8 +68,9 @@ impl Exclusive {
         if self.user.load(Relaxed) != SHARED {
             self.note_user(core, serial);
         }
-        let is_free =
-            take(core, serial, place, timeout, || !self.is_taken(), |until| self.wait(core, serial, place, until));
+        // The first condition is a shortcut for the usual case, a plain `lock` of a free mutex.
+        let is_free = timeout == Timeout::Never && !self.is_taken()
+            || take(core, serial, place, timeout, || !self.is_taken(), |until| self.wait(core, serial, place, until));
         if is_free {
             self.depth.store(1, Relaxed);
             core.lock_taken(serial, place, Sharing::Exclusive);

@@ -1,7 +1,6 @@
 //! Stores the settings of the network links between nodes, and draws each message's loss or delay.
 
 use std::any::Any;
-use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -31,22 +30,33 @@ struct LinkEntry {
     sent: u64,
 }
 
-/// The entries, indexed by sender and then by receiver. Every message needs several lookups, and a small map per sender
-/// is faster to search than one map of all pairs.
+/// The entries, indexed by sender and then sorted by receiver. Every message needs several lookups, and a short list per
+/// sender is faster to search than one map of all pairs.
 #[derive(Debug, Default)]
-struct Entries(Vec<BTreeMap<NodeId, LinkEntry>>);
+struct Entries(Vec<Vec<(NodeId, LinkEntry)>>);
 
 impl Entries {
     fn find(&mut self, from: NodeId, to: NodeId) -> Option<&mut LinkEntry> {
-        self.0.get_mut(from.0 as usize)?.get_mut(&to)
+        let entries = self.0.get_mut(from.0 as usize)?;
+        let at = Self::position(entries, to).ok()?;
+        Some(&mut entries[at].1)
     }
 
     fn find_or_add(&mut self, from: NodeId, to: NodeId) -> &mut LinkEntry {
         let sender = from.0 as usize;
         if sender >= self.0.len() {
-            self.0.resize_with(sender + 1, BTreeMap::new);
+            self.0.resize_with(sender + 1, Vec::new);
         }
-        self.0[sender].entry(to).or_default()
+        let entries = &mut self.0[sender];
+        let at = Self::position(entries, to).unwrap_or_else(|at| {
+            entries.insert(at, (to, LinkEntry::default()));
+            at
+        });
+        &mut entries[at].1
+    }
+
+    fn position(entries: &[(NodeId, LinkEntry)], to: NodeId) -> Result<usize, usize> {
+        entries.binary_search_by_key(&to, |(receiver, _)| *receiver)
     }
 }
 

@@ -239,7 +239,7 @@ impl Armed {
 
     pub(super) fn arm(&mut self, triggers: Vec<(Trigger, Rng)>) {
         self.triggers = triggers;
-        self.with_entries.clear();
+        self.with_entries.fill(false);
     }
 
     /// Returns the faults of the triggers that fire at this event, each with the server that it hits.
@@ -299,7 +299,9 @@ impl Armed {
                 Some((if leaves { M::VoteLeaves } else { M::VoteLeft }, from))
             }
             (RaftMessage::AppendEntries(args), false) if !args.entries.is_empty() => {
-                self.with_entries.resize(self.with_entries.len().max(call + 1), false);
+                if call >= self.with_entries.len() {
+                    self.with_entries.resize(2 * call + 1, false);
+                }
                 self.with_entries[call] = true;
                 None
             }

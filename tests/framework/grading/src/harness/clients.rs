@@ -42,7 +42,7 @@ pub(super) struct Clients {
     /// The clients' calls, each with its outcome or with the error that its clerk returned.
     history: Mutex<History<Call, Result<Outcome, String>>>,
     /// The names of the RPC methods that clients have called.
-    methods: Arc<Mutex<BTreeSet<&'static str>>>,
+    methods: Arc<Mutex<Vec<&'static str>>>,
     /// The recent requests of each clerk to the group's servers.
     pub(super) tries: Arc<Mutex<Tries>>,
 }
@@ -184,7 +184,7 @@ impl RaftGroup {
 
     /// Returns true if a client has called the RPC method `name`. Handler threads are named after their methods.
     pub(super) fn is_served_method(&self, name: &str) -> bool {
-        self.shared.clients.methods.lock().contains(name)
+        self.shared.clients.methods.lock().contains(&name)
     }
 
     /// Starts recording the clients' requests and the names of the methods that they call.
@@ -196,7 +196,10 @@ impl RaftGroup {
                 return;
             }
             if message.phase == CallPhase::RequestLeaves {
-                methods.lock().insert(message.method);
+                let mut methods = methods.lock();
+                if !methods.contains(&message.method) {
+                    methods.push(message.method);
+                }
             }
             if let Some(server) = group.server(message.server.id()) {
                 tries.lock().note(message, server as usize);
