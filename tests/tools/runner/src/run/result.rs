@@ -35,10 +35,13 @@ pub struct Run<J = Job> {
     /// The state in which the run left its process: intact, damaged or dead.
     pub(crate) process: ProcessState,
     /// The run's warnings that were not fatal, without repeats, in the order in which they were found.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<Finding>,
     /// Remarks for the reader that do not affect the score.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remarks: Vec<String>,
     /// The faults that the test has injected, one per line.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<String>,
     /// The faults, preemptions and other random decisions that the run took. It is filled in only during shrinking, and
     /// in the replay of a `.run` file.
@@ -305,30 +308,42 @@ pub struct Report<J = Job> {
     /// The run that is reported. After shrinking, this is the shrunk run.
     pub run: Run<J>,
     /// The `.run` file that selects the run's faults and other random decisions, or `None` if the seed alone does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub saved: Option<Saved>,
     /// The duration and the random decisions (such as faults) of the run before shrinking, if it was shrunk.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub original: Option<Original>,
     /// The events that led to the failure, if the run was recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub story: Option<Story>,
     /// Where the failure began, if that is not where it was noticed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) origin: Option<story::Origin>,
     /// Where the time went, if the run was too slow.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) account: Option<story::TimeAccount>,
     /// The change to a field of a server's view that the failure is about, if the run was recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) change: Option<Change>,
     /// The statement that made that change, if it was found.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) statement: Option<Statement>,
     /// The program's own output, if the run was recorded and failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) transcript: Option<Transcript>,
     /// The path of the run's HTML page, relative to the root of the workspace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) page: Option<String>,
     /// The time and the description of each event that ends a fault, such as a restart or a healed link. It is filled
     /// in only if the run was replayed from a `.run` file.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) repairs: Vec<(Duration, String)>,
     /// If a check of the disk found unsaved state and ended the run early: the rule that the run breaks later without
     /// that check, and when.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) symptom: Option<(RuleId, Duration)>,
     /// How the run ended when it was repeated in a fresh process, if that differs from the first result.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) isolated_ending: Option<String>,
     /// True if recording the run would exceed the budget of a report.
     pub(crate) is_too_long: bool,
