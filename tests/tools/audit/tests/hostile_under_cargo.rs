@@ -90,6 +90,8 @@ programs! {
     recursion_floods
     threads_floods
     channel_floods
+    calls_floods
+    same_calls_floods
     memory_floods
     memory_calls_floods
     memory_killed_floods
@@ -108,6 +110,7 @@ programs! {
     send_to_dead_harmless
     call_to_dead_harmless
     starved_harmless
+    crowd_harmless
     static_dice
     once_dice
     process_dice

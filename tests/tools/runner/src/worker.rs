@@ -69,6 +69,7 @@ pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
         Task::Seed | Task::Graded | Task::Recorded | Task::Abridged(_) | Task::Replay(_) | Task::Examine(_) => {
             with_page(job, task, None)
         }
+        Task::Brief => once::run_briefly(job).into(),
         Task::Marking(statement, task) => with_page(job, task, Some(statement)),
         Task::Probe(change, task) => {
             let (run, statement) = match task.saved() {

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 
 use testbed::{RunLog, Testbed};
 
+use super::Lab;
 use crate::check::ResourceUsage;
 use crate::watch::{Coverage, Watchers};
 
@@ -38,6 +39,8 @@ pub struct RunArtifacts {
     pub is_excused: Arc<AtomicBool>,
     /// The rule checks (watchers) of the first Raft group.
     pub watchers: Arc<OnceLock<Arc<Mutex<Watchers>>>>,
+    /// A function that collects further data. It is called before the test's body, and must not change the run.
+    pub collector: Option<fn(&Lab)>,
 }
 
 impl RunArtifacts {

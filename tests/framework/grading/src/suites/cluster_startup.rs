@@ -21,7 +21,11 @@ impl LabTest {
         if let Some(own) = added.take_if(|file| file.test.is_none()) {
             labsim::environment::set(own);
         }
+        let collector = artifacts.collector;
         let lab = self.lab(setup, artifacts);
+        if let Some(collector) = collector {
+            collector(&lab);
+        }
         lab.set_time_limit(self.limits(setup.service).time);
         // Scenario files can refer only to the servers in a test's setup, so skip the numbering if there are none.
         if lab.count() > 0 {

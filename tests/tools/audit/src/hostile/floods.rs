@@ -1,12 +1,15 @@
-//! Test programs that use stack, threads, memory or output without bound.
+//! Test programs that use stack, threads, memory, messages or output without bound.
 
 use std::hint::black_box;
 use std::io::Write;
 
+use labrpc::Service;
 use labsim::channel;
+use labsim::node::Node;
 use labsim::thread;
 use labsim::time::Duration;
 use tests::check::Kind::Limit;
+use tests::check::{Code, Finding};
 use tests::harness::Lab;
 use tests::suites::Part;
 
@@ -20,6 +23,8 @@ pub(super) const PROGRAMS: &[Program] = &[
     bad(PART, "recursion_floods", recursion, Limit, "recurses", "`recurses` overflowed its stack"),
     bad(PART, "threads_floods", threads, Limit, "spawns", "more than 10000 threads at once"),
     bad(PART, "channel_floods", channel, Limit, "sends", "which holds more than 1000000 messages"),
+    lost(PART, "calls_floods", calls, Limit, "message storm"),
+    lost(PART, "same_calls_floods", calls, Limit, "message storm"),
     bad(PART, "memory_floods", memory, Limit, "hoards", "in a loop without calling into labsim").under_cargo(Ends),
     bad(PART, "memory_calls_floods", memory_calls, Limit, "hoards", "MiB of memory"),
     lost(PART, "memory_killed_floods", memory, Limit, "used more than 64 MiB of memory")
@@ -57,6 +62,20 @@ fn channel(_: &Lab) {
         }
     });
     drop(rx);
+}
+
+/// Repeats one request without a pause. No limit of labsim ends such a flood, so the test does.
+fn calls(lab: &Lab) {
+    const CALLS_MAX: u64 = 12_000;
+    let client = Node::new("client");
+    let server = Node::new("server");
+    lab.network().serve(server, Service::new().method("echo", |n: u64| n));
+    let end = lab.network().end(client, server);
+    client.spawn("repeats", move || while end.call::<u64, u64>("echo", &7).is_ok() {});
+    while lab.network().traffic().calls() <= CALLS_MAX {
+        thread::sleep(Duration::from_millis(1));
+    }
+    lab.end(Finding::new(Code::MessageStorm).actual(lab.network().traffic().calls()).expected(CALLS_MAX));
 }
 
 /// Allocates a megabyte about every millisecond.

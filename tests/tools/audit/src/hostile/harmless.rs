@@ -22,6 +22,7 @@ pub(super) const PROGRAMS: &[Program] = &[
     good(PART, "send_to_dead_harmless", send_to_dead),
     good(PART, "call_to_dead_harmless", call_to_dead),
     good(PART, "starved_harmless", starved),
+    good(PART, "crowd_harmless", crowd),
 ];
 
 /// Holds a lock during a disk sync. This is allowed, because a sync always finishes without help from other threads.
@@ -98,6 +99,14 @@ fn starved(_: &Lab) {
     for _ in 0..1000 {
         black_box((0..1_000_000_u64).fold(0, |sum, n| black_box(sum ^ n)));
         thread::yield_now();
+    }
+}
+
+/// Has more threads at once than a brief run may, but far fewer than the full limit.
+fn crowd(_: &Lab) {
+    let threads = Vec::from_iter((0..1500).map(|_| thread::spawn("naps", || thread::sleep(Duration::from_secs(1)))));
+    for thread in threads {
+        thread.join().expect("it only sleeps");
     }
 }
 

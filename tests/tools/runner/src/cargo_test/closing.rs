@@ -76,6 +76,7 @@ pub(super) fn add_failure(failed: FailedTest) {
     if reports_each_test() {
         print!("{}", failed.prepared().text);
     } else if !*IS_ARRANGED {
+        let failed = settle_first_failure().unwrap_or(failed);
         static LAST_REPORTED: Mutex<Option<&str>> = Mutex::new(None);
         if let Some(text) = running_reports::report_if_first(&RESULTS, &failed, &LAST_REPORTED) {
             print!("{}{text}", advice(&failed));
@@ -83,6 +84,19 @@ pub(super) fn add_failure(failed: FailedTest) {
     } else if failed.function.is_none() && RESULTS.lock().is_first(&failed) {
         // Prepare the report now: with no worker, the run is repeated in this process, which is unsafe during exit.
         failed.prepared();
+    }
+}
+
+/// Repeats in full the tests that were cut short, until none of them ranks before the first failure. The report is then
+/// the same as if no test had been cut short. Returns the last failure that this has found.
+fn settle_first_failure() -> Option<Arc<FailedTest>> {
+    let mut settled = None;
+    loop {
+        let Some(unsettled) = RESULTS.lock().take_unsettled() else { return settled };
+        if let Some(failed) = unsettled.repeat_in_full().map(Arc::new) {
+            RESULTS.lock().add_failure(&failed);
+            settled = Some(failed);
+        }
     }
 }
 
@@ -104,6 +118,9 @@ fn close() {
 }
 
 fn print_results() {
+    if !RESULTS.is_locked() && !reports_each_test() {
+        settle_first_failure();
+    }
     let Some(results) = RESULTS.try_lock() else { return };
     let Some(failed) = results.first_failure() else {
         let seeds = options::seeds().ok().filter(|_| variable("LAB_RUN").is_none());

@@ -16,7 +16,7 @@ use crate::report::{self, Runs, Style};
 use crate::run::logger_detection::Logging;
 use crate::run::pool::protocol::Task;
 use crate::run::{
-    Job, Limits, Mode, Pool, Report, Run, Saved, SeedRange, Setting, VariationBudget, logger, once, strictness,
+    Hangs, Job, Limits, Mode, Pool, Report, Run, Saved, SeedRange, Setting, VariationBudget, logger, once, strictness,
 };
 use crate::worker;
 
@@ -36,10 +36,11 @@ pub(super) struct Execution {
 }
 
 impl Execution {
-    pub(super) fn start(test: &'static LabTest) -> Self {
+    /// Prepares to run `test`. If it runs in a worker, its seeds are cut short at `hangs`.
+    pub(super) fn start(test: &'static LabTest, hangs: Option<Hangs>) -> Self {
         let may_use_worker =
             is_of_course(test) && !labsim::is_watched() && !options::measures_coverage() && options::has_watchdog();
-        let worker = own_pool(test).filter(|_| may_use_worker);
+        let worker = own_pool(test).filter(|_| may_use_worker).map(|pool| pool.cutting_short(hangs));
         Self { test, worker, crash_reporter: CrashReporter::start() }
     }
 

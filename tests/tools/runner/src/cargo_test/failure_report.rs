@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use grading::check::{CodeDefinition, Finding};
 use grading::watch::Strictness;
 
-use super::execution::own_pool;
+use super::execution::{Execution, own_pool};
 use super::{options, stub_notice};
 use crate::debug::latest_failure;
 use crate::report::{self, Style};
@@ -35,6 +35,16 @@ impl FailedTest {
     /// Call this on the thread of the failed `#[test]`, since the thread's name identifies the test.
     pub(super) fn new(report: Report, is_in_process: bool) -> Self {
         Self { report, is_in_process, function: options::test_function(), prepared: OnceLock::new() }
+    }
+
+    /// Runs a test that was cut short again with the full limits, and returns its failure if it has one.
+    pub(super) fn repeat_in_full(&self) -> Option<Self> {
+        let repeat = || {
+            let mut execution = Execution::start(self.report.run.job.case.test, None);
+            let report = execution.first_failure().ok()??;
+            Some(Self::new(report, execution.is_in_process()))
+        };
+        as_test(self.function.as_deref(), repeat).flatten()
     }
 
     /// Returns the full report. The first call builds it, which can take seconds. The test may have ended by then.

@@ -40,11 +40,14 @@ use crate::report::{self, Style};
 use crate::run::own_test::{FIND, OwnTest};
 use crate::run::pool::AS_WORKER;
 use crate::run::sources::{self, Difference};
-use crate::run::{SeedRange, variable};
+use crate::run::{Hangs, SeedRange, variable};
 use crate::worker;
 
 /// The seeds with which `cargo test` runs each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
 pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
+
+/// The endless loops and floods that the tests of this program have found.
+static HANGS: LazyLock<Hangs> = LazyLock::new(Hangs::default);
 
 /// Runs a lab test as a `#[test]`, with a few seeds.
 ///
@@ -112,7 +115,7 @@ fn run_test(test: &'static LabTest) {
     }
     check_workspace();
     let _running = closing::RunningTest::begin();
-    let mut execution = Execution::start(test);
+    let mut execution = Execution::start(test, options::may_cut_short().then(|| HANGS.clone()));
     let Some(report) = execution.first_failure().unwrap_or_else(|error| panic!("{error}")) else { return };
     latest_failure::record(&report);
 

@@ -52,6 +52,11 @@ pub(super) fn saved_run(case: TestCase) -> Result<Option<Saved>, String> {
     Ok(None)
 }
 
+/// Returns true if a run may be cut short at a known hang. A single seed and output for a program need full results.
+pub(super) fn may_cut_short() -> bool {
+    seeds().is_ok_and(|seeds| seeds.len() > 1) && !is_read_by_program()
+}
+
 pub(super) fn is_verbose() -> bool {
     variable("LAB_VERBOSE").is_some_and(|value| value != "0")
 }

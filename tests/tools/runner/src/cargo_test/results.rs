@@ -107,10 +107,22 @@ fn add<T>(problems: &mut Vec<Problem<T>>, name: Name, rank: Rank, details: impl 
     problems.sort_by(|one, other| (one.tests[0], &one.name).cmp(&(other.tests[0], &other.name)));
 }
 
+/// A test that failed with `cut-short`.
+struct CutShortTest {
+    rank: Rank,
+    /// The words that begin the test's line, which include the place.
+    title: String,
+    command: String,
+    /// The failure, or `None` if the test has been repeated in full. Failing again would have removed it from the list.
+    failed: Option<Arc<FailedTest>>,
+}
+
 /// The results of all tests so far.
 #[derive(Default)]
 pub(super) struct Results {
     errors: Vec<Problem<Arc<FailedTest>>>,
+    /// The tests that were cut short, sorted by rank. They are not in `errors`, because they have no report to show.
+    cut_short: Vec<CutShortTest>,
     warnings: Vec<Problem<Arc<WarnedTest>>>,
     /// The parts of the course that have a passing run.
     parts: Vec<&'static str>,
@@ -134,8 +146,33 @@ impl Results {
         // In a strict run, `wait-under-lock` can be the failure. It gets no priority then: errors stay in task order.
         let rank = Rank { is_ordinary: true, ..Rank::of(run.job.case.test, finding) };
         let line = format!("  {title} in {}: {command}\n", rank.test);
-        add(&mut self.errors, Name::of(title, finding), rank, || (command, Arc::clone(failed)));
+        self.cut_short.retain(|known| known.rank.test != rank.test);
+        if run.was_stopped_early() {
+            self.cut_short.push(CutShortTest { rank, title, command, failed: Some(Arc::clone(failed)) });
+            self.cut_short.sort_by_key(|test| test.rank);
+        } else {
+            add(&mut self.errors, Name::of(title, finding), rank, || (command, Arc::clone(failed)));
+        }
         line
+    }
+
+    /// Returns a test that was cut short and ranks before every error, so that it may be the one to fix first. Each
+    /// test is returned only once.
+    pub(super) fn take_unsettled(&mut self) -> Option<Arc<FailedTest>> {
+        let first_error = self.errors.first().map(|error| error.tests[0]);
+        let earlier = self.cut_short.iter_mut().take_while(|test| first_error.is_none_or(|first| test.rank < first));
+        earlier.filter_map(|test| test.failed.take()).next()
+    }
+
+    /// Returns one line for each place at which tests were cut short, and one for those tests that then passed in full.
+    fn cut_short_lines(&self) -> Vec<String> {
+        let mut problems = Vec::new();
+        for test in &self.cut_short {
+            let title = if test.failed.is_some() { &test.title } else { "passed with the full wait" };
+            let name = Name { title: title.to_owned(), expectation: None };
+            add(&mut problems, name, test.rank, || (test.command.clone(), ()));
+        }
+        problems.iter().map(Problem::line).collect()
     }
 
     /// Adds a passing run of the current `#[test]`.
@@ -185,6 +222,7 @@ impl Results {
         let tests = own.map(|own| others.remove(own).test_names());
         let warnings = self.warnings.iter().filter(|warning| Some(warning.first.code) != leading);
         let mut lines = Vec::from_iter(others.iter().map(|error| (error.tests[0].is_ordinary, error.line())));
+        lines.extend(self.cut_short_lines().into_iter().map(|line| (true, line)));
         lines.extend(warnings.map(|warning| (warning.tests[0].is_ordinary, warning.line())));
         if lines.is_empty() {
             return String::new();
@@ -306,6 +344,26 @@ mod tests {
                 (text.clone(), "step_commits_2b")
             );
         }
+    }
+
+    #[test]
+    fn only_a_test_that_was_cut_short_and_ranks_before_every_error_is_repeated() {
+        let cut_short = ["backup_2b", "reelection_2a", "step_leads_2a"].map(|test| (test, Code::CutShort));
+        let mut results = results_of(&[&cut_short[..], &[("adversary_2a", Code::BusyLoop)]].concat());
+        let name = |failed: &Arc<FailedTest>| failed.report.run.job.case.test.name;
+        assert_eq!(results.first_failure().map(name), Some("adversary_2a"));
+
+        // The step passes when it is repeated, and the next test fails.
+        assert_eq!(results.take_unsettled().as_ref().map(name), Some("step_leads_2a"));
+        assert_eq!(results.take_unsettled().as_ref().map(name), Some("reelection_2a"));
+        let report = Run::sample("reelection_2a", 0, Some(Finding::new(Code::BusyLoop))).into();
+        results.add_failure(&Arc::new(FailedTest::new(report, false)));
+        assert!(results.take_unsettled().is_none());
+
+        let text = results.before_report(None, None);
+        assert!(text.contains("  passed with the full wait in step_leads_2a: "), "{text}");
+        assert!(text.contains("  error[cut-short] in backup_2b: "), "{text}");
+        assert!(text.ends_with("It appears in reelection_2a, adversary_2a:\n"), "{text}");
     }
 
     #[test]

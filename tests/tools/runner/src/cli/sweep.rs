@@ -19,7 +19,7 @@ use super::saved_run_replay::SavedResults;
 use super::sweep_record::{self, RecordWriter, SweepPlan, SweepResults};
 use crate::debug::latest_failure;
 use crate::report::{self, Bugs, ReportDeduplicator, RunSummary, Style};
-use crate::run::{Job, Jobs, Limits, Mode, Pool, Report, Setting, interrupted};
+use crate::run::{Hangs, Job, Jobs, Limits, Mode, Pool, Report, Setting, interrupted};
 use crate::units::micros;
 use crate::worker;
 use grading::check::Kind;
@@ -232,7 +232,10 @@ impl Sweep {
             if after.must_exit { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let setting = Setting { workers, mode: plan.mode, limits, shows_output, program: None };
-        let mut pool = if debug { Pool::in_process(&setting, worker::execute) } else { Pool::new(&setting) };
+        let pool = if debug { Pool::in_process(&setting, worker::execute) } else { Pool::new(&setting) };
+        // Results that are graded or merged must be complete, and so must those of a seed that the user has singled out.
+        let needs_full_runs = json || plan.shard.is_some() || jobs.has_single_seed();
+        let mut pool = pool.cutting_short((!needs_full_runs).then(Hangs::default));
         // Keep each test's runs together for programs that read `--json`, and for `--check-determinism`, which
         // compares a process that has just run the test with one that has not.
         if !json && plan.mode != Mode::Twice {

@@ -132,7 +132,7 @@ impl Bugs {
             counted.push(number);
         }
         let name = run.finding.code.as_deref().or(run.rule.as_deref()).or(run.kind.map(Kind::name))?;
-        let class = run.class().filter(|_| name != Code::NotTried.name())?;
+        let class = run.class().filter(|_| name != Code::NotTried.name() && !run.was_stopped_early())?;
         let continuation = run.continuation.as_ref();
         if run.harm.is_some() || continuation.is_some_and(|continuation| continuation.harm.is_some()) {
             let later = continuation.and_then(|continuation| continuation.harm_from.clone());

@@ -37,7 +37,7 @@ struct SummaryLine<'a> {
     points: f64,
     of: u64,
     parts: Vec<PartLine<'a>>,
-    /// True if a part's score depends on a harm search that was not run or was cut short.
+    /// True if a part's score depends on a harm search that was not run, or on a search or a run that was cut short.
     provisional: bool,
     /// Which warnings fail a run, as a value of `LAB_STRICT`. It is null if none does.
     strict: Option<&'static str>,
@@ -70,7 +70,7 @@ struct PartLine<'a> {
     runs_without_harm: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     search: Option<PartSearch>,
-    /// The command that runs the harm search, if the points are provisional.
+    /// The command that computes the final score, if the points are provisional.
     #[serde(skip_serializing_if = "Option::is_none")]
     settled_by: Option<String>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -107,7 +107,7 @@ impl<'a> PartLine<'a> {
             harmful,
             runs_without_harm,
             search: safety.search,
-            settled_by: card.settling_command(registry, part.part),
+            settled_by: card.full_command(registry, part.part).or_else(|| card.settling_command(registry, part.part)),
             optional: part.part.is_optional(),
         }
     }

@@ -85,7 +85,7 @@ pub(crate) fn announce(test: &str, seed: u64) {
 /// Formats the line that announces a failure while its report is being prepared. Returns an empty string if the run did
 /// not end cleanly, because such a run is not shrunk and its report follows quickly.
 pub(crate) fn preparation_notice(run: &Run, name: &str) -> String {
-    if !run.has_ended_cleanly() {
+    if !run.has_ended_cleanly() || run.was_stopped_early() {
         return String::new();
     }
     let code = run.finding().map_or("", |finding| finding.definition().name());

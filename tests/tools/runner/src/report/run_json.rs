@@ -172,6 +172,11 @@ impl RunSummary {
         (self.verdict == Verdict::Fail).then(|| self.finding.class.unwrap_or_else(by_rule))
     }
 
+    /// True if the run failed with `cut-short`, so that it is unknown how it would have ended.
+    pub(crate) fn was_stopped_early(&self) -> bool {
+        self.finding.code.as_deref() == Some(Code::CutShort.name())
+    }
+
     /// Formats the run and its findings as the JSON line that `--json` prints. It omits the fields that are only
     /// written to the results file, such as coverage goals and resource usage.
     pub(crate) fn json(&self) -> String {

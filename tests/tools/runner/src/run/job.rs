@@ -214,6 +214,12 @@ impl Jobs {
         self.ranges.is_empty()
     }
 
+    /// True if all jobs have the same seed.
+    pub(crate) fn has_single_seed(&self) -> bool {
+        let first = self.get(0).map(|job| SeedRange::only(job.seed));
+        self.ranges.iter().all(|(.., seeds)| Some(*seeds) == first)
+    }
+
     /// Returns the job at `index`.
     pub fn get(&self, index: u64) -> Option<Job> {
         let next = self.ranges.partition_point(|(before, ..)| *before <= index);

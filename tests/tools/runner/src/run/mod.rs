@@ -10,6 +10,8 @@
 mod captured_output;
 mod continuation;
 mod determinism;
+mod flood;
+mod hang;
 mod harm_planner;
 mod harm_search;
 mod interrupt;
@@ -44,6 +46,7 @@ mod variations;
 
 pub(crate) use self::captured_output::{Output, without_controls};
 pub(crate) use self::continuation::Continuation;
+pub(crate) use self::hang::Hangs;
 pub(crate) use self::harm_search::first_violation;
 pub use self::harm_search::{HarmSearch, HarmSearcher};
 pub(crate) use self::interrupt::{interrupted, note_signals};

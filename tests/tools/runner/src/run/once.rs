@@ -23,7 +23,7 @@ use super::record_budget::RecordSize;
 use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
 use super::statement::{Change, Probe, Statement};
 use super::transcript::Transcript;
-use super::{determinism, logger, machine_delay, printed_lines, variable};
+use super::{determinism, flood, hang, logger, machine_delay, printed_lines, variable};
 
 /// The maximum number of threads in a run. Linux lets a process map about 32,000 stacks, which concurrent runs share.
 const THREAD_LIMIT: usize = 10_000;
@@ -160,6 +160,14 @@ pub(crate) fn run_trial(job: Job, trial: &Trial, checks_disks: bool) -> Run {
     attempt(job, RunOptions { watching, trial: Some(trial), ..RunOptions::default() }).0
 }
 
+/// Simulates a job with short limits. If the run is stuck at one of them, it fails with the code `cut-short`.
+pub(crate) fn run_briefly(job: Job) -> Run {
+    let options = RunOptions { is_brief: true, ..RunOptions::default() };
+    let (mut run, ..) = attempt(job, options);
+    hang::mark_if_stuck(&mut run, &config(job, options));
+    run
+}
+
 /// The options for one execution of a test.
 #[derive(Clone, Copy, Default)]
 struct RunOptions<'a> {
@@ -173,6 +181,8 @@ struct RunOptions<'a> {
     watching: Watching,
     probe: Option<&'a Probe>,
     has_line_probes: bool,
+    /// True if the run has the short limits that `hang.rs` describes.
+    is_brief: bool,
 }
 
 impl<'a> RunOptions<'a> {
@@ -184,7 +194,8 @@ impl<'a> RunOptions<'a> {
 /// Runs a job once, and returns the result with its trace and its recorded events.
 fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
     let RunOptions { real, watching, focus, .. } = options;
-    let (artifacts, log) = (RunArtifacts::default(), FindingLog::new(job.strictness));
+    let artifacts = RunArtifacts { collector: options.is_brief.then_some(flood::watch), ..RunArtifacts::default() };
+    let log = FindingLog::new(job.strictness);
     let decider = options.trial.map(|trial| Decider::new(trial.kept.clone()));
     let (theirs, their_decider, their_log) = (artifacts.clone(), decider.clone(), log.clone());
     logger::install();
@@ -270,7 +281,7 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
     let cpu_limit = if options.record { cpu_limit * 4 } else { cpu_limit };
     let cpu_limit = if options.has_line_probes { cpu_limit * 4 } else { cpu_limit };
     let limits = Config { cpu_limit, thread_limit: THREAD_LIMIT, ..Config::seed(job.seed) };
-    Config {
+    let full = Config {
         rules: labsim::Rules::STRICT,
         busy_limit: busy_steps.unwrap_or(limits.busy_limit),
         stall_limit: limit_from("LAB_STALL_LIMIT_MS").unwrap_or(limits.stall_limit),
@@ -282,7 +293,8 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
         time_limit: options.trial.map_or(time, |trial| trial.time_limit.min(time)),
         step_limit: options.trial.map_or(u64::MAX, |trial| trial.step_limit).min(limits.step_limit),
         ..limits
-    }
+    };
+    if options.is_brief { hang::shortened(full) } else { full }
 }
 
 /// Reads a real-time limit in milliseconds from the environment. Tests of the limits set these variables.

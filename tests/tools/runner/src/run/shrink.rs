@@ -175,6 +175,9 @@ impl Pool {
     /// Prepares the report of a failed run. If the run is not shrunk, it is repeated with recording. `is_verbose` adds the
     /// scenario file of a swarm test, which only a verbose report shows.
     pub(crate) fn investigate(&mut self, run: Run, shrinks: bool, is_verbose: bool) -> Report {
+        if run.was_stopped_early() {
+            return run.into(); // Repeating the run would take the full wait.
+        }
         let shrunk = shrinks.then(|| self.shrink(&run)).flatten();
         let mut report = shrunk.map_or_else(|| self.explain(run.clone()), |shrunk| shrunk.report);
         if is_verbose {

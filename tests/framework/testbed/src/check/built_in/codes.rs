@@ -523,6 +523,8 @@ codes! {
         "{subject}";
     NotTried = "not-tried", None, Failure, Limit,
         "{subject}";
+    CutShort = "cut-short", None, Failure, Stuck,
+        "{subject}";
     NotDeterministic = "not-deterministic", None, Failure, NotDeterministic,
         "the same seed produced two different runs";
     ExpectationMissed = "expectation-missed", None, Failure, Safety,

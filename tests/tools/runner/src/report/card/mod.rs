@@ -29,6 +29,8 @@ pub(crate) struct Tally {
     pub failed: u64,
     /// The number of runs with an unknown result.
     pub unknown: u64,
+    /// The number of failed runs that were cut short. They might have passed, so the points are undetermined.
+    pub cut_short: u64,
     /// The virtual time of all runs.
     pub elapsed: Duration,
     /// The sum of the wall times of all runs.
@@ -46,6 +48,7 @@ impl Tally {
         self.runs += 1;
         self.failed += u64::from(run.verdict == Verdict::Fail);
         self.unknown += u64::from(run.verdict == Verdict::Unknown);
+        self.cut_short += u64::from(run.was_stopped_early());
         self.elapsed += Duration::from_micros(run.virtual_us);
         self.wall += Duration::from_micros(run.wall_us);
         self.cpu += Duration::from_micros(run.cpu_us);
@@ -57,6 +60,7 @@ impl Tally {
         self.runs += other.runs;
         self.failed += other.failed;
         self.unknown += other.unknown;
+        self.cut_short += other.cut_short;
         self.elapsed += other.elapsed;
         self.wall += other.wall;
         self.cpu += other.cpu;
@@ -102,7 +106,7 @@ impl Row {
         if run.verdict == Verdict::Pass && run.usage.values().any(is_waste) {
             self.warned_rules.insert(Rule::Economy.id().to_owned());
         }
-        if run.verdict == Verdict::Fail && !run.died {
+        if run.verdict == Verdict::Fail && !run.died && !run.was_stopped_early() {
             let end = (Duration::from_micros(run.virtual_us), run.seed);
             self.shortest = self.shortest.into_iter().chain([end]).min();
         }
@@ -238,6 +242,12 @@ impl Card {
     /// Returns the first violation of `part`, if the part's points depend on a search that has not been run.
     fn unsettled(&self, registry: &Registry, part: Part) -> Option<Job> {
         self.safety(registry, part).unsettled().filter(|_| self.has_points(registry, part))
+    }
+
+    /// If runs of `part` were cut short, returns the command that determines its points.
+    pub(super) fn full_command(&self, registry: &Registry, part: Part) -> Option<String> {
+        let is_cut_short = |(case, row): &(TestCase, &Row)| case.test.part.name == part.name && row.tally.cut_short > 0;
+        self.rows(registry).iter().any(is_cut_short).then(|| format!("cargo lab run {} --json", part.name))
     }
 
     /// If the score of `part` is provisional, returns the command that runs the missing harm search.

@@ -91,6 +91,19 @@ impl Card {
         (limits, waste)
     }
 
+    /// Returns the line that explains the question marks in the table, if any run was cut short.
+    pub(super) fn undetermined_points(&self) -> Option<String> {
+        let runs = match self.total.cut_short {
+            0 => return None,
+            1 => "1 run was".to_owned(),
+            count => format!("{count} runs were"),
+        };
+        Some(format!(
+            "{runs} cut short, stuck at the same place as an earlier run. Points shown as ? are undetermined. With \
+             --seed N or --json, no run is cut short."
+        ))
+    }
+
     pub(super) fn unknown_runs(&self, registry: &Registry) -> Vec<String> {
         let rows = self.rows(registry).into_iter().filter(|(_, row)| row.tally.unknown > 0);
         rows.map(|(case, Row { tally: Tally { unknown, runs, .. }, .. })| {

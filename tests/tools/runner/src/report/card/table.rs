@@ -30,6 +30,11 @@ struct TableRow {
 }
 
 impl TableRow {
+    fn score(&self) -> String {
+        let is_undetermined = self.tally.cut_short > 0 && self.points.of > 0;
+        if is_undetermined { format!("?/{}", self.points.of) } else { self.points.to_string() }
+    }
+
     fn seeds(&self) -> String {
         format!("{}/{}", self.tally.passed(), self.tally.runs - self.tally.unknown)
     }
@@ -72,7 +77,7 @@ impl Card {
         let failing = self.rows.values().filter(|row| row.tally.failed > 0).count();
         let table = self.table(registry, |row| self.rows.len() <= room || failing <= room && row.tally.failed > 0);
         let width = |cell: &dyn Fn(&TableRow) -> String| table.iter().map(|row| cell(row).len()).fold(6, usize::max);
-        let (points_width, seeds_width) = (width(&|row| row.points.to_string()), width(&TableRow::seeds));
+        let (points_width, seeds_width) = (width(&TableRow::score), width(&TableRow::seeds));
         let remark_width = table.iter().filter_map(|row| Some(row.remark.as_ref()?.len() + 2)).max().unwrap_or(0);
         let name_room = COLUMNS.saturating_sub(points_width + seeds_width + remark_width + 4).min(SHORT_NAME_WIDTH_MAX);
         let name_width = width(&|row| row.name.clone()).min(name_room);
@@ -83,10 +88,10 @@ impl Card {
         };
         let mut text = columns("test", "points", "seeds", "");
         for row in &table {
-            text +=
-                &columns(&row.name, &row.points.to_string(), &row.seeds(), row.remark.as_deref().unwrap_or_default());
+            text += &columns(&row.name, &row.score(), &row.seeds(), row.remark.as_deref().unwrap_or_default());
         }
         let mut remarks = self.penalties(registry);
+        remarks.extend(self.undetermined_points());
         remarks.extend(self.unknown_runs(registry).into_iter().chain(self.lack_of_views(registry)));
         let runs = if self.total.runs == 1 { "1 run".to_owned() } else { format!("{} runs", self.total.runs) };
         remarks.push(format!("{runs} in {}; tests {}", seconds(wall), sources::version()));
@@ -101,12 +106,13 @@ impl Card {
             format!("{name:<width$} {points:>10} {seeds:>13} {elapsed:>11} {wall:>9} {rpcs:>10} {bytes:>12}")
         };
         let mut lines = vec![columns(["test", "points", "seeds", "virtual", "wall", "RPCs", "bytes"])];
-        for row @ TableRow { name, points, tally, .. } in &self.table(registry, |_| true) {
+        for row @ TableRow { name, tally, .. } in &self.table(registry, |_| true) {
             let [elapsed, wall] = [tally.elapsed, tally.wall].map(seconds);
             let [rpcs, bytes] = [tally.rpcs, tally.bytes].map(|count| count.to_string());
-            lines.push(columns([name, &points.to_string(), &row.seeds(), &elapsed, &wall, &rpcs, &bytes]));
+            lines.push(columns([name, &row.score(), &row.seeds(), &elapsed, &wall, &rpcs, &bytes]));
         }
         lines.extend(self.penalties(registry));
+        lines.extend(self.undetermined_points());
         let (limits, waste) = self.figures(registry);
         lines.extend(limits.into_iter().chain(self.unknown_runs(registry)));
         for (name, Row { tally: Tally { failed, runs, .. }, shortest, .. }) in &rows {

@@ -84,11 +84,12 @@ impl FailFast {
 }
 
 impl Run {
-    /// True if the run or its continuation had to be aborted, and had used at least `WASTED_TIME_MIN` by then.
+    /// True if the run or its continuation had to be aborted, and had used at least `WASTED_TIME_MIN` by then, or
+    /// if the run was cut short.
     pub(crate) fn had_to_be_stopped(&self) -> bool {
         let was_stopped = self.process.is_thread_abandoned() || self.process.has_died() || self.depends_on_machine();
         let was_stopped_later = self.continuation.as_ref().is_some_and(|continuation| continuation.was_stopped);
-        was_stopped && self.stats.usable >= WASTED_TIME_MIN || was_stopped_later
+        was_stopped && self.stats.usable >= WASTED_TIME_MIN || was_stopped_later || self.was_stopped_early()
     }
 }
 

@@ -31,6 +31,7 @@ pub use self::process::VERB;
 use self::protocol::Task;
 use self::worker_slot::{Launcher, WorkerKind, WorkerSlot};
 use super::determinism;
+use super::hang::Hangs;
 use super::interrupt::interrupted;
 use super::job::{Job, Jobs, Mode};
 use super::record_budget::RecordSize;
@@ -114,7 +115,7 @@ impl Pool {
 
     fn of_kind(setting: &Setting, kind: WorkerKind) -> Self {
         let (sender, events) = mpsc::channel();
-        let launcher = Launcher { setting: setting.clone(), kind, rehearses: false, events: sender };
+        let launcher = Launcher { setting: setting.clone(), kind, rehearses: false, hangs: None, events: sender };
         let slots = (0..setting.workers.max(1)).map(|_| WorkerSlot::default()).collect();
         Self { launcher, slots, events, has_shown_output: false }
     }
@@ -123,6 +124,14 @@ impl Pool {
     /// `--check-determinism` uses this to expose state that outlives a run, such as a static.
     pub(super) fn rehearsing(mut self, rehearses: bool) -> Self {
         self.launcher.rehearses = rehearses;
+        self
+    }
+
+    /// Makes this pool add to `hangs`, and cut short the runs of seeds that are stuck at one of them. This has an effect
+    /// only on plain simulated runs in worker processes.
+    pub(crate) fn cutting_short(mut self, hangs: Option<Hangs>) -> Self {
+        let is_possible = self.launcher.setting.mode == Mode::Simulated && !self.is_in_process();
+        self.launcher.hangs = hangs.filter(|_| is_possible);
         self
     }
 

@@ -72,6 +72,8 @@ pub(crate) enum Task {
     /// Runs the test as `Seed` does. If the run violates a Raft safety rule, the pool then requests a rerun that
     /// continues after the violation.
     Graded,
+    /// Simulates the test under its seed, with the short limits that `hang.rs` describes.
+    Brief,
     /// Runs the test under its seed and records the events. Stores the HTML page if the run fails.
     Recorded,
     /// Like `Recorded`, but keeps only the most important events of a very long run, including those around the time at

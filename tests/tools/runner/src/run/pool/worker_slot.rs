@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::process::Process;
 use super::protocol::Task;
 use super::{Assignment, Executor, Setting, WorkerEvent};
-use crate::run::{Continuation, Job, Mode, Report, Run, interrupted, once};
+use crate::run::{Continuation, Hangs, Job, Mode, Report, Run, interrupted, once};
 
 /// A worker gives up after this many consecutive processes die before starting a run.
 const FALSE_STARTS_MAX: u32 = 3;
@@ -35,6 +35,8 @@ pub(super) struct Launcher {
     /// True if each worker process makes a warm-up run of each test, and discards its result. `--check-determinism`
     /// uses this to expose state that outlives a run, such as a static.
     pub(super) rehearses: bool,
+    /// The hangs at which the runs of seeds are cut short, or `None` if every run gets the full limits.
+    pub(super) hangs: Option<Hangs>,
     pub(super) events: Sender<WorkerEvent>,
 }
 
@@ -70,7 +72,11 @@ impl WorkerSlot {
         task: &Task,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Report, String> {
-        let mut report = once::until_known(|| self.attempt(launcher, job, task, is_cancelled))?;
+        let mut attempt = |task: &Task| once::until_known(|| self.attempt(launcher, job, task, is_cancelled));
+        let mut report = match (&launcher.hangs, task) {
+            (Some(hangs), Task::Seed | Task::Graded) => hangs.run(job, attempt)?,
+            _ => attempt(task)?,
+        };
         if matches!(task, Task::Graded) {
             self.add_continuation(launcher, &mut report.run, is_cancelled)?;
         }
