@@ -47,6 +47,7 @@ pictures:
 bench:
 	cargo bench -p labsim-tests
 	cargo bench -p course
+	.ci/waits
 
 # Its standard output is only the path of the archive. It leaves the unpacked package beside it.
 INSTALLED := --locked --manifest-path tests/starter/Cargo.toml
