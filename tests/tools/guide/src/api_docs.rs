@@ -11,15 +11,21 @@ use plumbing::cargo::{self, hand_over, unstarted};
 
 /// Selecting this package gives every command the same features, so that no dependency is checked twice.
 const FEATURES: &str = "workspace-features";
+/// The options that apply only to the student's crate.
+const OWN_OPTIONS: [&str; 2] = ["--open", "--document-private-items"];
 /// The exit code of a cargo command that fails.
 const NOT_BUILT: u8 = 101;
 
-/// Documents `package`. Only its own `cargo doc` gets the `options`, such as `--open`.
+/// Documents `package`. The `options` are those of `cargo doc`.
 ///
 /// # Errors
 ///
 /// If cargo cannot be started.
 pub fn document(package: &str, options: &[OsString]) -> Result<ExitCode, String> {
+    if options.iter().any(|option| option == "--help" || option == "-h") {
+        return hand_over(cargo_doc(package).args(options)).map_err(unstarted);
+    }
+    let shared_options = Vec::from_iter(options.iter().filter(|option| OWN_OPTIONS.iter().all(|own| *option != own)));
     let mut tree = cargo::command();
     tree.args(["tree", "--edges=normal", "--prefix=depth", "--no-dedupe", "--format= {p}", "--package", package]);
     let tree = tree.stderr(Stdio::inherit()).output().map_err(unstarted)?;
@@ -27,7 +33,8 @@ pub fn document(package: &str, options: &[OsString]) -> Result<ExitCode, String>
         return Ok(NOT_BUILT.into());
     }
     for library in local_dependencies(&String::from_utf8_lossy(&tree.stdout)) {
-        if !cargo_doc(library).args(["--package", FEATURES]).status().map_err(unstarted)?.success() {
+        let status = cargo_doc(library).args(["--package", FEATURES]).args(&shared_options).status();
+        if !status.map_err(unstarted)?.success() {
             return Ok(NOT_BUILT.into());
         }
     }

@@ -62,7 +62,7 @@ pub trait Examiner {
     /// Returns true if the student has started implementing this part.
     fn is_begun(&mut self, stage: &Stage) -> bool;
 
-    /// Returns true if `lab run` has graded the part as it is now, so that its tests cost nothing at [`Depth::Graded`].
+    /// Returns true if `lab run` has graded the part as it is now, so that [`Depth::Graded`] has a result at once.
     fn has_grading(&mut self, stage: &Stage) -> bool;
 
     /// Runs the part's steps in their order.
@@ -315,7 +315,10 @@ impl<E: Examiner> Walk<'_, E> {
         let titles = names.join(", ").to_uppercase();
         let words = names.join(" ");
         (!names.is_empty()).then(|| {
-            format!("After your changes, the check of {titles} is brief. For points, run `cargo lab run {words}`.")
+            format!(
+                "The code of {titles} has changed since it was graded, so only a few seeds are checked. \
+                 For points, run `cargo lab run {words}`."
+            )
         })
     }
 

@@ -62,7 +62,13 @@ impl Watch {
                 (Some(code), _) => return Ok(code.into()),
                 (_, Some(Key::CtrlC)) => return Ok(INTERRUPTED.into()),
                 (_, Some(key)) if quits(&key) => return Ok(ExitCode::SUCCESS),
-                (_, Some(key)) => session.press(&key, &mut terminal),
+                (_, Some(key)) => {
+                    session.press(&key, &mut terminal);
+                    // If the key has started an editor, a Ctrl-C in the meantime was meant for that editor.
+                    if let Some(code) = signals.take().filter(|code| *code != INTERRUPTED) {
+                        return Ok(code.into());
+                    }
+                }
                 (_, None) => {}
             }
         }

@@ -85,5 +85,7 @@ pub fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
 /// Runs `command`, and returns its exit code.
 #[cfg(not(unix))]
 pub fn hand_over(command: &mut Command) -> io::Result<ExitCode> {
+    // Ctrl-C also reaches the command, which decides when to end and with which code.
+    crate::signals::Signals::default().note(crate::signals::STOP)?;
     Ok(command.status()?.code().and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from))
 }

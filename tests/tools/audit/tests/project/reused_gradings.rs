@@ -57,3 +57,18 @@ fn a_finished_part_has_no_points_under_other_seeds_until_it_is_graded_again() {
     let messages = round(&lab);
     assert!(messages.contains("7.0/7") && !messages.contains(RUNS_TESTS), "{messages}");
 }
+
+#[test]
+fn a_failure_of_a_sweep_is_repeated_although_a_brief_check_would_miss_it() {
+    let lab = after("run 2a");
+    round(&lab);
+    lab.write(COURSE_FILE, COURSE.replace("default = 2", "default = 3"));
+    lab.run("run 2a").exits(0);
+    let sweep = lab.read("target/lab/2.ndjson");
+    let failed = sweep.replace(r#""seed":"2","verdict":"pass""#, r#""seed":"2","verdict":"fail""#);
+    assert_ne!(failed, sweep);
+    lab.write("target/lab/2.ndjson", failed);
+    // The reference passes that seed, so the round goes on to grade the part.
+    let messages = round(&lab);
+    assert!(messages.contains(RUNS_TESTS) && messages.contains("7.0/7"), "{messages}");
+}

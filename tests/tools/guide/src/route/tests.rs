@@ -192,7 +192,8 @@ fn finishing_a_part_checks_the_earlier_ones_briefly() {
     let mut student = after("2a");
     student.written = "2a 2b";
     assert!(student.round("raft", None).ends_with("tests 2b Graded, tests 2a Sample, steps 3a Graded, RED 3a"));
-    let brief = "After your changes, the check of 2A is brief. For points, run `cargo lab run 2a`.";
+    let brief = "The code of 2A has changed since it was graded, so only a few seeds are checked. \
+        For points, run `cargo lab run 2a`.";
     assert_eq!(student.notes, format!("2B is done: 9/10 points. {brief}"));
 }
 
@@ -205,7 +206,7 @@ fn after_the_last_part_a_save_gives_no_points_until_a_sweep_has_graded_it() {
 
     student.swept = "2a 3a";
     assert_eq!(student.round("", None), "tests 2a Graded, tests 3a Graded, ALL DONE");
-    assert!(student.notes.starts_with("3A is done: 9/10 points. After your changes, the check of 2B is brief."));
+    assert!(student.notes.starts_with("3A is done: 9/10 points. The code of 2B") && student.notes.contains("run 2b`"));
 }
 
 #[test]

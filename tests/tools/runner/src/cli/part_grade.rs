@@ -38,9 +38,18 @@ impl Tally {
     }
 }
 
-/// Returns the grade of the part that has these `tests`, if an earlier `lab run` of the same sources and strictness has
-/// passed all of them with the seeds that grading uses.
-pub(super) fn of_earlier_sweep(tests: &[&LabTest], strictness: Strictness, registry: &Registry) -> Option<Grade> {
+/// What an earlier `lab run` has found out about a part.
+#[derive(Clone)]
+pub(super) enum Earlier {
+    /// Every run has passed.
+    Passed(Grade),
+    /// This test has failed with this seed.
+    Failed(String, u64),
+}
+
+/// Returns the result of the part that has these `tests`, if an earlier `lab run` of the same sources and strictness, with
+/// the seeds that grading uses, has either found a failure or finished.
+pub(super) fn of_earlier_sweep(tests: &[&LabTest], strictness: Strictness, registry: &Registry) -> Option<Earlier> {
     tests.first()?;
     let mut wanted = RunSet::default();
     for test in tests {
@@ -48,10 +57,15 @@ pub(super) fn of_earlier_sweep(tests: &[&LabTest], strictness: Strictness, regis
     }
     let sources = digest(registry);
     let mut gradings = SweepStore::here().ok()?.results_of(&wanted, &sources, strictness);
-    let runs = gradings.find(|runs| runs.iter().all(|run| run.verdict == Verdict::Pass))?;
-    let mut tally = Tally::default();
-    runs.iter().for_each(|run| tally.count(run));
-    Some(tally.grade(registry))
+    gradings.find_map(|runs| {
+        if let Some(failed) = runs.iter().find(|run| run.verdict == Verdict::Fail) {
+            return Some(Earlier::Failed(failed.test.clone(), failed.seed));
+        }
+        let mut tally = Tally::default();
+        runs.iter().for_each(|run| tally.count(run));
+        let is_complete = runs.len() as u64 == wanted.len() && runs.iter().all(|run| run.verdict == Verdict::Pass);
+        is_complete.then(|| Earlier::Passed(tally.grade(registry)))
+    })
 }
 
 /// Formats a warning with its location and rationale. It uses the full message, whose end often suggests the fix.

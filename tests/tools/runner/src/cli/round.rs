@@ -22,7 +22,7 @@ use guide::message::{Message, Obstacle, PartState, RunName, Standing};
 use guide::route::{self, Depth, Examiner, Failed, Stage};
 
 use super::obstacle::{obstacle, reached_stub};
-use super::part_grade::{self, Tally};
+use super::part_grade::{self, Earlier, Tally};
 use super::skipping::{self, Answer};
 use super::{USAGE, print, processors, workspace};
 use crate::debug::latest_failure;
@@ -78,7 +78,7 @@ impl Round {
             strictness,
             saved,
             pool,
-            earlier_grades: BTreeMap::new(),
+            earlier_results: BTreeMap::new(),
             grading: None,
             skipped_violations: BTreeMap::new(),
             encountered_skips: Vec::new(),
@@ -127,8 +127,8 @@ struct Tests<'a> {
     /// The runs that the student has saved, which `cargo lab run` replays too.
     saved: Vec<Saved>,
     pool: Pool,
-    /// The results of `earlier_grade` so far, keyed by part name.
-    earlier_grades: BTreeMap<String, Option<Grade>>,
+    /// The results of `earlier_result` so far, keyed by part name.
+    earlier_results: BTreeMap<String, Option<Earlier>>,
     /// The status that replaces the previous failure on the screen if grading takes longer than `ACTIVITY_INTERVAL`.
     grading: Option<Standing>,
     /// The violations that the student has skipped, keyed by part name.
@@ -169,13 +169,13 @@ impl Tests<'_> {
         self.registry.all().filter(|test| test.part.name == stage.name && test.unbegun_other_part().is_none()).collect()
     }
 
-    /// Returns the part's grade according to an earlier `lab run`, if that is the grade that it would get now.
-    fn earlier_grade(&mut self, stage: &Stage) -> Option<Grade> {
-        if !self.earlier_grades.contains_key(&stage.name) {
-            let grade = part_grade::of_earlier_sweep(&self.graded(stage), self.strictness, self.registry);
-            self.earlier_grades.insert(stage.name.clone(), grade);
+    /// Returns the part's result in an earlier `lab run`, if grading would give the same one now.
+    fn earlier_result(&mut self, stage: &Stage) -> Option<Earlier> {
+        if !self.earlier_results.contains_key(&stage.name) {
+            let result = part_grade::of_earlier_sweep(&self.graded(stage), self.strictness, self.registry);
+            self.earlier_results.insert(stage.name.clone(), result);
         }
-        self.earlier_grades[&stage.name].clone()
+        self.earlier_results[&stage.name].clone()
     }
 
     fn skipped_in(&self, test: &LabTest) -> &[SkippedViolation] {
@@ -291,7 +291,7 @@ impl Examiner for Tests<'_> {
     }
 
     fn has_grading(&mut self, stage: &Stage) -> bool {
-        self.earlier_grade(stage).is_some()
+        self.earlier_result(stage).is_some()
     }
 
     fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Box<Report>>> {
@@ -311,16 +311,18 @@ impl Examiner for Tests<'_> {
         let mut runs = Vec::from_iter(tests.iter().flat_map(|test| (0..seeds(test)).map(|seed| (*test, seed))));
         // Most bugs show up with the first seed of some test, and the run that failed last time is the likeliest to
         // fail.
+        let earlier = (depth == Depth::Graded).then(|| self.earlier_result(stage)).flatten();
+        let first = if let Some(Earlier::Failed(test, seed)) = earlier.clone() { Some((test, seed)) } else { first };
         let first = first.and_then(|(name, seed)| Some((*tests.iter().find(|test| test.name == name)?, seed)));
         runs.sort_by_key(|(test, seed)| {
             (first.is_none_or(|first| (first.0.name, first.1) != (test.name, *seed)), *seed)
         });
-        let grade = match (depth == Depth::Graded).then(|| self.earlier_grade(stage)).flatten() {
-            Some(grade) => {
+        let grade = match earlier {
+            Some(Earlier::Passed(grade)) => {
                 self.grading = None; // There is nothing to wait for.
                 grade
             }
-            None => self.run(&format!("the tests for {}", stage.name.to_uppercase()), runs)?,
+            _ => self.run(&format!("the tests for {}", stage.name.to_uppercase()), runs)?,
         };
         for saved in self.saved.iter().filter(|saved| tests.iter().any(|test| saved.is_of(test))) {
             let job = saved.find_job(self.registry, self.strictness).ok();

@@ -60,9 +60,9 @@ struct Place {
     /// The thread's name without digits, so that the same thread of another server compares equal.
     thread: Option<String>,
     line: String,
-    /// The program's own functions on the thread's stack. Samples of one loop show many lines, but all include the
-    /// function that contains the loop.
-    functions: BTreeSet<String>,
+    /// The program's own functions on the thread's stack, innermost first. Samples of one loop show many lines, and some
+    /// are inside the functions that the loop calls.
+    functions: Vec<String>,
 }
 
 impl Hangs {
@@ -120,7 +120,13 @@ impl Place {
     }
 
     fn is_same_as(&self, other: &Self) -> bool {
-        self.thread == other.thread && (self.line == other.line || !self.functions.is_disjoint(&other.functions))
+        self.thread == other.thread && (self.line == other.line || self.is_within(other) || other.is_within(self))
+    }
+
+    /// True if this place is in the function of `other`, or in one that it has called. A common caller is not enough,
+    /// because all places of a thread have one.
+    fn is_within(&self, other: &Self) -> bool {
+        other.functions.first().is_some_and(|function| self.functions.contains(function))
     }
 }
 
@@ -224,5 +230,10 @@ mod tests {
         assert!(known.is_same_as(&place("append to S2", &in_the_loop)));
         assert!(!known.is_same_as(&place("ticker", &in_the_loop)));
         assert!(!known.is_same_as(&place("append to S1", &["save at raft/src/lib.rs:50", harness])));
+
+        let entry = "run at raft/src/lib.rs:3";
+        let siblings = ["commit at raft/src/lib.rs:20", "save at raft/src/lib.rs:50"];
+        let [first, second] = siblings.map(|frame| place("ticker", &[frame, entry, harness]));
+        assert!(!first.is_same_as(&second));
     }
 }

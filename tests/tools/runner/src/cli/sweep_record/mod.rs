@@ -207,8 +207,11 @@ impl SweepResults {
     }
 
     /// Handles a second result for a test and seed that is already counted, and returns true if it replaces the first.
-    /// A failure replaces a pass, and either replaces an unknown result.
+    /// A failure replaces a pass, and either replaces an unknown result. A run that was cut short replaces nothing.
     fn compare(&mut self, run: &RunSummary) -> bool {
+        if run.was_stopped_early() {
+            return false;
+        }
         let has_failed = self.failed.contains(&run.test, run.seed);
         let was_unknown = run.verdict != Verdict::Unknown && self.unknown.remove(&(run.test.clone(), run.seed));
         let fails = run.verdict == Verdict::Fail;

@@ -150,7 +150,7 @@ impl SweepStore {
     }
 
     /// Returns the results of the `wanted` runs from each simulated sweep of these `sources` and this `strictness` that
-    /// has finished all of them, and has no other seeds of their tests. The newest sweep comes first.
+    /// was to execute all of them, and no other seeds of their tests. The newest sweep comes first.
     pub(in crate::cli) fn results_of<'a>(
         &self,
         wanted: &'a RunSet,
@@ -163,7 +163,7 @@ impl SweepStore {
         };
         let records =
             self.records().into_iter().filter(move |record| SweepPlan::of(&record.path).is_some_and(is_alike));
-        records.map(|record| runs_in(&record.path, wanted)).filter(|runs| runs.len() as u64 == wanted.len())
+        records.map(|record| runs_in(&record.path, wanted))
     }
 
     /// Deletes the oldest results files, so that the folder stays within its limits on their number and size. If the
