@@ -3,7 +3,7 @@
 //! The programs come from `course::hostile`. `hangs_under_cargo.rs` tests the same for `cargo test`.
 
 use course::cli_testing::{Cli, Finished};
-use course::hostile::{CPU_LIMIT_MS, STALL_LIMIT_MS};
+use course::hostile::STALL_LIMIT_MS;
 use serde_json::Value;
 
 fn cli() -> Cli {
@@ -63,7 +63,7 @@ fn a_loop_with_operations_and_each_kind_of_flood_cost_one_wait() {
 #[ignore = "waits for real timeouts"]
 fn a_loop_that_computes_or_allocates_costs_one_wait() {
     assert_waits_once(&cli(), "bare_loops", "busy-loop");
-    assert_waits_once(&cli().with("LAB_CPU_LIMIT_MS", CPU_LIMIT_MS), "slow_loops", "machine-limit");
+    assert_waits_once(&cli().with("LAB_CPU_LIMIT_MS", course::hostile::CPU_LIMIT_MS), "slow_loops", "machine-limit");
     assert_waits_once(&cli(), "memory_calls_floods", "machine-limit");
 }
 

@@ -4,7 +4,6 @@ use std::fs;
 use std::process::Stdio;
 
 use labsim::shrink::RunFile;
-use plumbing::output_file::{FileKind, OutputFile};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -106,6 +105,8 @@ fn an_output_that_is_standard_output_contains_nothing_else() {
 #[test]
 #[cfg(unix)]
 fn a_writable_file_is_written_although_its_folder_accepts_no_new_file() {
+    use plumbing::output_file::{DRAFT_PREFIX, FileKind, OutputFile};
+
     let top = tempfile::tempdir().unwrap();
     // Root may write to a read-only folder, so make the folder's path too long for the name of a draft instead.
     let mut folder = top.path().canonicalize().unwrap();
@@ -114,7 +115,7 @@ fn a_writable_file_is_written_although_its_folder_accepts_no_new_file() {
             folder.push(&name);
         }
     }
-    assert!(fs::write(folder.join(plumbing::output_file::DRAFT_PREFIX), "").is_err());
+    assert!(fs::write(folder.join(DRAFT_PREFIX), "").is_err());
     let path = folder.join("out");
     fs::write(&path, "old").unwrap();
     let output = OutputFile::new(path.clone(), FileKind::new("a text", |_| true), &[]).unwrap();
