@@ -82,7 +82,7 @@ impl Editor {
         let mut words = split.unwrap_or_else(|| vec![line]).into_iter();
         let program = words.next()?;
         let (syntax, has_window) = habits_of(&Path::new(&program).file_stem()?.to_string_lossy().to_lowercase());
-        // Git needs these options, but `watch` goes on while the file is open.
+        // Git needs these options, but `watch` keeps running while the file is open.
         let options = words.filter(|word| !has_window || !["--wait", "-w"].contains(&word.as_str())).collect();
         Some(Self { program, options, syntax, has_window })
     }

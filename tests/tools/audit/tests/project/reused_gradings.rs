@@ -68,7 +68,7 @@ fn a_failure_of_a_sweep_is_repeated_although_a_brief_check_would_miss_it() {
     let failed = sweep.replace(r#""seed":"2","verdict":"pass""#, r#""seed":"2","verdict":"fail""#);
     assert_ne!(failed, sweep);
     lab.write("target/lab/2.ndjson", failed);
-    // The reference passes that seed, so the round goes on to grade the part.
+    // The reference passes that seed, so the round then grades the part.
     let messages = round(&lab);
     assert!(messages.contains(RUNS_TESTS) && messages.contains("7.0/7"), "{messages}");
 }
