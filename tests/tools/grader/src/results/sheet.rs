@@ -5,6 +5,9 @@ use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 /// A top-level domain whose legacy encoding is Windows-1252. Without this hint, the detector misreads a sheet whose only
 /// accented name is `Irène` or `Anaïs`.
 const WESTERN_DOMAIN: &[u8] = b"fr";
+/// A line that is valid in UTF-8 and Windows-1252, but in no double-byte encoding. The detector reads it first, because
+/// it would otherwise take a repeated `Žižek` or `Šmíd` for Japanese.
+const NOT_DOUBLE_BYTE: &str = "\u{2013}\n";
 
 /// The trimmed cells of a sheet. All rows have the same length, and no row or column is empty.
 pub(super) type Rows = Vec<Vec<String>>;
@@ -46,6 +49,7 @@ fn is_digits(text: &str) -> bool {
 
 fn decode(bytes: &[u8]) -> String {
     let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(NOT_DOUBLE_BYTE.as_bytes(), false);
     detector.feed(bytes, true);
     let encoding = detector.guess(Some(WESTERN_DOMAIN), Utf8Detection::Allow);
     // A byte order mark overrides the guess. DOS programs may end the file with Ctrl-Z.

@@ -85,10 +85,24 @@ fn check(bytes: &[u8], names: &[String], maximum: u32, column: &str) {
 
 #[test]
 fn names_in_windows_1252_keep_their_letters() {
-    let names =
-        ["Irène", "Anaïs", "Benoît", "Müller", "Núñez", "Søren", "Þórður", "Conceição", "Žižek", "D’Arcy", "Çöl"];
+    let names = [
+        "Irène",
+        "Anaïs",
+        "Benoît",
+        "Müller",
+        "Núñez",
+        "Søren",
+        "Þórður",
+        "Conceição",
+        "Žižek",
+        "Šmíd",
+        "D’Arcy",
+        "Çöl",
+    ];
     let large_class = Vec::from_iter(names.into_iter().cycle().take(300).map(String::from));
-    for class in names.map(|name| vec![name.to_owned()]).into_iter().chain([large_class]) {
+    let small_classes = [1, 2].into_iter().flat_map(|size| names.map(|name| vec![name.to_owned(); size]));
+    let namesakes = ["Žižek", "Šmíd"].map(|name| vec![name.to_owned(); 30]);
+    for class in small_classes.chain(namesakes).chain([large_class]) {
         let rows = String::from_iter((100..).zip(&class).map(|(id, name)| format!("{name},{id},x,A,\r\n")));
         let text = format!("Student,ID,SIS Login ID,Section,Lab (71)\r\nPoints Possible,,,,9\r\n{rows}");
         check(&encoding_rs::WINDOWS_1252.encode(&text).0, &class, 9, "Lab (71)");
