@@ -74,8 +74,8 @@ impl Request {
 ///
 /// If there is none.
 pub fn workspace() -> Result<PathBuf, String> {
-    let root = workspace_around(&std::env::current_dir().unwrap_or_default());
-    root.ok_or_else(|| "this folder is not in a Raftlab workspace; `cd` into one first".to_owned())
+    let here = std::env::current_dir().map_err(|error| format!("could not read the current folder: {error}"))?;
+    workspace_around(&here).ok_or_else(|| "this folder is not in a Raftlab workspace; `cd` into one first".to_owned())
 }
 
 /// Returns the folder of this executable, in which cargo also puts the workspace's other programs.

@@ -46,7 +46,6 @@ mod unknown_command;
 
 use std::ffi::OsString;
 use std::io::{ErrorKind, IsTerminal, Write};
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -58,7 +57,8 @@ use crate::run::own_test::{self, OwnTest};
 use crate::run::{VERB, logger_detection, sources, submission};
 use crate::worker;
 use grading::check::Kind;
-use grading::suites::{LabTest, Registry, check_course, workspace_around};
+use grading::suites::{LabTest, Registry, check_course};
+pub use guide::workspace;
 
 /// The exit code for an invalid command line or unreadable input.
 const USAGE: u8 = 2;
@@ -206,16 +206,6 @@ pub fn with_own_code() -> Result<(), String> {
     }
     let arguments: Vec<_> = command_line().map(|word| word.to_string_lossy().into_owned()).collect();
     Err(difference.refusal(&arguments))
-}
-
-/// Returns the root of the Raftlab workspace that contains the working folder.
-///
-/// # Errors
-///
-/// If the working folder is in no workspace.
-pub fn workspace() -> Result<PathBuf, String> {
-    let here = std::env::current_dir().map_err(|error| format!("could not read the current folder: {error}"))?;
-    workspace_around(&here).ok_or_else(|| "this folder is not in a Raftlab workspace; `cd` into one first".to_owned())
 }
 
 /// Prints to standard output. Exits the process if writing fails, for example because the pipe was closed.
