@@ -40,7 +40,7 @@ pub(super) struct ReportCommand {
 impl ReportCommand {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         check_course()?;
-        let mut results = SweepResults::default();
+        let mut results = SweepResults::for_merging();
         let (mut plan, mut shards) = (RunSet::default(), ShardList::default());
         let mut gaps = Vec::new();
         let mut first: Option<(&str, SweepFile)> = None;
@@ -69,6 +69,7 @@ impl ReportCommand {
                 None => first = Some((word, file)),
             }
         }
+        results.finish_merging();
         for test in results.runs.unknown(registry) {
             eprintln!("note: test {test} does not exist in this workspace, so its runs appear only in the total");
         }

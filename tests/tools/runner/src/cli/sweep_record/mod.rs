@@ -178,14 +178,35 @@ pub(super) struct SweepResults {
     /// The test and seed of each run that has neither passed nor failed so far, because its verdict is `Unknown`. A
     /// later result of the same run replaces that verdict.
     unknown: BTreeSet<(String, u64)>,
+    /// While files are being merged, the runs that were cut short. A later file may have their full results.
+    postponed: Option<Vec<(RunSummary, Strictness)>>,
 }
 
 impl SweepResults {
+    /// Creates results into which several files are read. They are complete only after [`Self::finish_merging`].
+    pub(super) fn for_merging() -> Self {
+        Self { postponed: Some(Vec::new()), ..Self::default() }
+    }
+
+    /// Counts the runs that were cut short, unless they have another result.
+    pub(super) fn finish_merging(&mut self) {
+        for (run, strictness) in self.postponed.take().unwrap_or_default() {
+            self.count(&run, strictness, false);
+        }
+    }
+
     fn add(&mut self, run: &RunSummary, plan: Option<&SweepPlan>) {
         let is_real = plan.is_some_and(|plan| plan.mode == Mode::Real);
         // `--json` output states its strictness only at the end, so infer it: a warning fails only a strict run.
         let own = if run.class() == Some(Class::Warning) { Strictness::Strict } else { Strictness::Lenient };
         let strictness = plan.map_or(own, |plan| plan.strictness);
+        match &mut self.postponed {
+            Some(postponed) if run.was_stopped_early() => postponed.push((run.clone(), strictness)),
+            _ => self.count(run, strictness, is_real),
+        }
+    }
+
+    fn count(&mut self, run: &RunSummary, strictness: Strictness, is_real: bool) {
         // With `--real`, the same seed produces a different run each time, so it is never a duplicate.
         if self.runs.contains(&run.test, run.seed) && !is_real {
             self.repeated += 1;
@@ -446,8 +467,9 @@ mod tests {
         let name = std::thread::current().name().expect("libtest names its threads").replace("::", "-");
         let path = std::env::temp_dir().join(format!("raftlab-{name}-{}", std::process::id()));
         fs::write(&path, lines.concat()).expect("there is room");
-        let mut results = SweepResults::default();
+        let mut results = SweepResults::for_merging();
         let file = read(&path, &Registry::labs(), &mut results);
+        results.finish_merging();
         fs::remove_file(&path).expect("it is there");
         Ok((file?, results))
     }
@@ -515,6 +537,23 @@ mod tests {
         assert_eq!((results.repeated, results.contradicted.len()), (2, 1), "it is one run");
         let (_, results) = reading(&[&first, &failed.replace("\"liveness\"", "null")]).expect("it is a record");
         assert_eq!(results.card.worst(), Some(Kind::Harness));
+    }
+
+    #[test]
+    fn a_full_result_replaces_a_run_that_was_cut_short() {
+        let first = first_line("5", "0..1") + "\n";
+        let cut_short = run(0, "fail").replace(r#""rule":null"#, r#""rule":null,"code":"cut-short""#) + "\n";
+        for (verdict, failed) in [("pass", 0), ("fail", 1)] {
+            let full = run(0, verdict) + "\n";
+            for lines in [[&first, &cut_short, &full], [&first, &full, &cut_short]] {
+                let (_, results) = reading(&lines.map(String::as_str)).expect("it is a record");
+                assert_eq!(counts(&results), (1, failed, 1), "{lines:?}");
+                assert_eq!((results.card.total().cut_short, results.contradicted.len()), (0, 0), "{lines:?}");
+                assert_eq!(results.card.worst().is_some(), failed > 0);
+            }
+        }
+        let (_, results) = reading(&[&first, &cut_short]).expect("it is a record");
+        assert_eq!((counts(&results), results.card.total().cut_short), ((1, 1, 0), 1));
     }
 
     /// The report card names the seed of a test's shortest failed run. It never names a seed that was skipped because
