@@ -35,10 +35,14 @@ fn after(arguments: &str) -> Cli {
 }
 
 #[test]
-fn only_a_complete_grading_with_the_same_seeds_and_strictness_is_reused() {
-    for (arguments, is_reused) in
-        [("run 2a", true), ("run 2a --seeds 1", false), ("run 2a --seeds 2..4", false), ("run 2a --strict", false)]
-    {
+fn only_a_complete_grading_with_the_same_seeds_strictness_and_limits_is_reused() {
+    for (arguments, is_reused) in [
+        ("run 2a", true),
+        ("run 2a --seeds 1", false),
+        ("run 2a --seeds 2..4", false),
+        ("run 2a --strict", false),
+        ("run 2a --debug", false),
+    ] {
         let messages = round(&after(arguments));
         assert!(messages.contains("2A is done: 7.0/7 points"), "{arguments}: {messages}");
         assert_eq!(messages.contains(RUNS_TESTS), !is_reused, "{arguments}: {messages}");

@@ -48,7 +48,7 @@ pub(super) enum Earlier {
 }
 
 /// Returns the result of the part that has these `tests`, if an earlier `lab run` of the same sources and strictness, with
-/// the seeds that grading uses, has either found a failure or finished.
+/// the seeds that grading uses, has either found a failure or finished within the usual limits.
 pub(super) fn of_earlier_sweep(tests: &[&LabTest], strictness: Strictness, registry: &Registry) -> Option<Earlier> {
     tests.first()?;
     let mut wanted = RunSet::default();
@@ -63,7 +63,8 @@ pub(super) fn of_earlier_sweep(tests: &[&LabTest], strictness: Strictness, regis
         }
         let mut tally = Tally::default();
         runs.iter().for_each(|run| tally.count(run));
-        let is_complete = runs.len() as u64 == wanted.len() && runs.iter().all(|run| run.verdict == Verdict::Pass);
+        let have_passed = runs.iter().all(|run| run.verdict == Verdict::Pass && !run.unlimited);
+        let is_complete = have_passed && runs.len() as u64 == wanted.len();
         is_complete.then(|| Earlier::Passed(tally.grade(registry)))
     })
 }

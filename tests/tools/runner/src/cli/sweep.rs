@@ -194,6 +194,7 @@ impl Sweep {
                 (false, false) => after.remarks += &after.dedup.short_remarks(run),
             }
             sweep_record::mark_untimed(&mut summary);
+            summary.unlimited = debug;
             summary.swept_us = micros(*wall + begun.elapsed());
             card.strip(&mut summary);
             add(record, &summary.whole());

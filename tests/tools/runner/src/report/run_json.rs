@@ -75,6 +75,9 @@ pub(crate) struct RunSummary {
     /// test's other seeds are skipped.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stopped: bool,
+    /// True if the run had no limits on wall time, memory and output, because of `--debug`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unlimited: bool,
     /// How long the whole sweep (the runs of one command) had been going when this run ended, in microseconds. Pauses
     /// of the sweep do not count.
     #[serde(default, skip_serializing_if = "is_zero")]
@@ -185,6 +188,7 @@ impl RunSummary {
             usage: BTreeMap::new(),
             died: false,
             stopped: false,
+            unlimited: false,
             swept_us: 0,
             ..self.clone()
         };
@@ -223,6 +227,7 @@ impl From<&Run> for RunSummary {
             usage: run.stats.usage.clone(),
             died: run.process.has_died(),
             stopped: run.had_to_be_stopped(),
+            unlimited: false,
             swept_us: 0,
             finding: run.finding().map(FindingFields::of).unwrap_or_default(),
             warnings: run.warnings.iter().map(WarningLine::of).collect(),
