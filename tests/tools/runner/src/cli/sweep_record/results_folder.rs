@@ -14,6 +14,8 @@ use std::io::{BufRead, BufReader, ErrorKind, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use memchr::memmem::Finder;
+
 use super::{RecordWriter, RunSet, SweepFile, SweepPlan, SweepResults, read};
 use crate::report::RunSummary;
 use crate::run::Mode;
@@ -216,15 +218,14 @@ fn link(_to: &str, _from: &Path) -> std::io::Result<()> {
     Err(ErrorKind::Unsupported.into())
 }
 
-/// Returns the results of the `wanted` runs in a results file that this release has written.
+/// Returns the results of the `wanted` runs in a results file.
 fn runs_in(path: &Path, wanted: &RunSet) -> Vec<RunSummary> {
     let lines = File::open(path).into_iter().flat_map(|file| BufReader::new(file).lines().map_while(Result::ok));
-    // Parsing takes most of the time, so skip the lines of other tests first.
-    let is_wanted = |line: &String| {
-        let test = line.strip_prefix(r#"{"test":""#).and_then(|rest| rest.split('"').next());
-        test.is_some_and(|test| wanted.has_test(test))
-    };
-    lines.filter(is_wanted).filter_map(|line| serde_json::from_str(&line).ok()).collect()
+    // Parsing takes most of the time, so first skip the lines that mention none of the tests.
+    let names = Vec::from_iter(wanted.tests().map(Finder::new));
+    let lines = lines.filter(|line| names.iter().any(|name| name.find(line.as_bytes()).is_some()));
+    let runs = lines.filter_map(|line| serde_json::from_slice::<RunSummary>(line.as_bytes()).ok());
+    runs.filter(|run| wanted.contains(&run.test, run.seed)).collect()
 }
 
 /// Returns the test and the seed of the last run in a results file, by reading only the file's end.

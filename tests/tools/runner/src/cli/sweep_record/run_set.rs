@@ -37,8 +37,8 @@ impl RunSet {
         self.0.is_empty()
     }
 
-    pub(in crate::cli) fn has_test(&self, test: &str) -> bool {
-        self.0.contains_key(test)
+    pub(in crate::cli) fn tests(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
     }
 
     /// Returns true if this set has exactly the seeds of `others` for each of the tests in `others`.
@@ -116,7 +116,7 @@ impl RunSet {
 
     /// Returns the names of the tests in this set that `registry` does not have.
     pub(in crate::cli) fn unknown<'a>(&'a self, registry: &'a Registry) -> impl Iterator<Item = &'a str> {
-        self.0.keys().map(String::as_str).filter(|test| TestCase::find(registry, test).is_none())
+        self.tests().filter(|test| TestCase::find(registry, test).is_none())
     }
 }
 
