@@ -116,16 +116,19 @@ fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
 /// Builds and runs the workspace's program for the command in `words`.
 fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
     let built = target_folder(workspace).join("debug");
-    let mut cargo_run = launch::cargo_run();
+    let mut guide_build = None;
     if !Program::LAB.executable_in(&built).is_file()
         && let Some(welcome) = first_build::welcome(workspace, words)
     {
         let _ = std::io::stdout().write_all(welcome.as_bytes());
         // Cargo's own output would scroll the task off the screen. If this build fails, `cargo run` reports why.
         let began = Instant::now();
-        if let Ok(build) = output_with_progress(&mut Program::GUIDE.build(workspace)) {
-            continue_in(&mut cargo_run, &build, began.elapsed());
-        }
+        let build = output_with_progress(&mut Program::GUIDE.build(workspace));
+        guide_build = build.ok().map(|build| (build, began.elapsed()));
+    }
+    let mut cargo_run = launch::cargo_run(launch::program_for(words), &built);
+    if let Some((build, elapsed)) = guide_build {
+        continue_in(&mut cargo_run, &build, elapsed);
     }
     launch::start(&mut cargo_run, workspace, &built, words)
 }

@@ -9,9 +9,11 @@ use std::process::{Command, Output};
 use plumbing::cargo::Program;
 use tempfile::TempDir;
 
-/// `cargo build` fails unless the workspace has the file `compiles`. `cargo run` prints the binary and its arguments.
+/// `cargo build` fails unless the workspace has the file `compiles`. `cargo run` prints the binary and its arguments,
+/// and saves its own arguments in the file `options`.
 const CARGO: &str = r#"
 if [ "$1" = build ]; then test -e compiles; exit; fi
+echo "$@" >options
 while [ "$1" != --bin ]; do shift; done
 if [ "$2" = lab ] && [ ! -e compiles ]; then echo 'error: unclosed delimiter' >&2; exit 101; fi
 printf 'new %s' "$2"; shift 3; printf ' [%s]' "$@"
@@ -103,4 +105,14 @@ fn arguments_exit_codes_and_signals_pass_through() {
     assert_eq!(workspace.run(&["run", "a b", "", "--", "$x"]).stdout, b"new lab [run] [a b] [] [--] [$x]");
     workspace.check("run fails", 10, "new lab", "");
     assert_eq!(workspace.run(&["run", "signal"]).status.signal(), Some(15));
+}
+
+#[test]
+fn only_a_first_build_prints_cargos_status_lines() {
+    let is_quiet = |workspace: &Workspace| {
+        workspace.run(&["run", "2a"]);
+        fs::read_to_string(workspace.0.path().join("options")).unwrap().contains("--quiet")
+    };
+    assert!(!is_quiet(&Workspace::new()));
+    assert!(is_quiet(&Workspace::new().script("built/lab", LAST_BUILD)));
 }

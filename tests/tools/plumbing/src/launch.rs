@@ -19,6 +19,9 @@ pub const IS_LAST_BUILD: &str = "RAFTLAB_IS_LAST_BUILD";
 /// The questions, apart from requests for help.
 const QUESTIONS: [&str; 5] = ["explain", "list", "history", "--version", "-V"];
 
+/// The options that keep cargo's progress bar despite `--quiet`.
+const PROGRESS_BAR: [&str; 2] = ["--config=term.progress.when='always'", "--config=term.progress.width=80"];
+
 /// Returns true if `words` ask for the list of commands.
 pub fn asks_for_commands(words: &[OsString]) -> bool {
     words == ["help"] || words.first().is_none_or(|word| word == "--help" || word == "-h")
@@ -32,10 +35,19 @@ pub fn program_for(words: &[OsString]) -> Program {
     program.filter(|program| [Program::GUIDE, Program::SUBMIT].contains(program)).unwrap_or(Program::LAB)
 }
 
-/// Returns a `cargo run` for [`start`]. A build may take minutes, so it shows its progress on a terminal.
-pub fn cargo_run() -> Command {
+/// Returns a `cargo run` for `program`, whose executable belongs in the folder `built`.
+///
+/// A first build may take minutes, so it lists the crates. Later builds show only diagnostics, and a progress bar on a
+/// terminal, because `cargo lab` has already printed cargo's "Finished" and "Running" lines.
+pub fn cargo_run(program: Program, built: &Path) -> Command {
     let mut cargo = cargo::command();
-    cargo.arg("run").args((!std::io::stderr().is_terminal()).then_some("--quiet"));
+    cargo.arg("run");
+    if program.executable_in(built).is_file() {
+        cargo.arg("--quiet");
+        if std::io::stderr().is_terminal() {
+            cargo.args(PROGRESS_BAR);
+        }
+    }
     cargo
 }
 

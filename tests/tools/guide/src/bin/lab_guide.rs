@@ -45,7 +45,8 @@ fn execute(words: &[OsString]) -> Result<ExitCode, String> {
     if launch::asks_for_commands(words) {
         print_commands(&root);
     }
-    launch::start(&mut launch::cargo_run(), &root, &guide::built_folder(), words)
+    let built = guide::built_folder();
+    launch::start(&mut launch::cargo_run(launch::program_for(words), &built), &root, &built, words)
 }
 
 /// Lists the commands of the workspace at `root`, and exits.

@@ -46,7 +46,8 @@ pub(super) fn forward(root: &Path) -> Option<Result<ExitCode, String>> {
             root.display()
         )));
     }
-    Some(command.program.run(&mut launch::cargo_run(), root, &words).map_err(cargo::unstarted))
+    let mut cargo_run = launch::cargo_run(command.program, &guide::built_folder());
+    Some(command.program.run(&mut cargo_run, root, &words).map_err(cargo::unstarted))
 }
 
 fn has_built_this_program(root: &Path) -> bool {
