@@ -1,8 +1,8 @@
-//! A stub `Student` whose servers do nothing, for the unit tests of this crate and of `grading`. Tests that need a
-//! working Raft implementation are in `tests/tools/audit`.
+//! A stub `Student` whose servers do nothing, for the unit tests of this crate and of `grading`, and for
+//! `hangs_under_cargo`. Tests that need a working Raft implementation are in `tests/tools/audit`.
 
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use labrpc::{ClientEnd, Message, Service};
@@ -12,6 +12,9 @@ use crate::student::{Applied, Clerk, Contents, Listener, STUDENTS, Server, Start
 
 #[linkme::distributed_slice(STUDENTS)]
 static IDLE: &'static dyn Student = &Idle;
+
+/// If this is set, each server calls it when it starts.
+pub(crate) static ON_START: OnceLock<fn()> = OnceLock::new();
 
 struct Idle;
 
@@ -26,7 +29,10 @@ impl Student for Idle {
         (self.key_value(start, None, false, None), Box::new(std::iter::empty()))
     }
     fn key_value(&self, _: Start, _: Option<usize>, _: bool, _: Option<usize>) -> Unstarted {
-        Box::new(|| Arc::new(Self))
+        Box::new(|| {
+            ON_START.get().inspect(|on_start| on_start());
+            Arc::new(Self)
+        })
     }
     fn clerk(&self, _: Vec<ClientEnd>) -> Box<dyn Clerk> {
         panic!("cannot create a clerk, because these servers run no service")

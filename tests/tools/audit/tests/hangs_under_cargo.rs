@@ -7,14 +7,11 @@
 #![cfg(target_os = "linux")]
 
 #[path = "../src/cli_testing.rs"]
-#[allow(dead_code, unreachable_pub, reason = "this program needs only part of that library module")]
-mod cli_testing;
+pub mod cli_testing;
+#[path = "../../../framework/watchers/src/idle_student.rs"]
+mod idle_student;
 
-use std::ops::Range;
-use std::time::Duration;
-
-use grading::student::{Applied, Clerk, Contents, Listener, STUDENTS, Start, Student, Unstarted};
-use labrpc::{ClientEnd, Message};
+use grading::student;
 use raft_tests as _;
 
 use self::cli_testing::Cli;
@@ -22,44 +19,15 @@ use self::cli_testing::Cli;
 /// The environment variable that makes each of the course's `#[test]`s below run its lab test.
 const ENABLED: &str = "HANGS_UNDER_CARGO";
 
-#[grading::linkme::distributed_slice(STUDENTS)]
-#[linkme(crate = grading::linkme)]
-static LOOPING: &'static dyn Student = &Looping;
-
-struct Looping;
-
-impl Student for Looping {
-    fn election_timeout(&self) -> Range<Duration> {
-        Duration::from_millis(250)..Duration::from_millis(500)
-    }
-    fn heartbeat_interval(&self) -> Duration {
-        Duration::from_millis(100)
-    }
-    fn raft(&self, start: Start, _: bool) -> (Unstarted, Applied) {
-        (self.key_value(start, None, false, None), Box::new(std::iter::empty()))
-    }
-    fn key_value(&self, _: Start, _: Option<usize>, _: bool, _: Option<usize>) -> Unstarted {
-        Box::new(|| {
-            while std::hint::black_box(true) {}
-            unreachable!("the loop never ends")
-        })
-    }
-    fn clerk(&self, _: Vec<ClientEnd>) -> Box<dyn Clerk> {
-        unreachable!("no server ever starts")
-    }
-    fn subscribe(&self, _: Listener) {}
-    fn read(&self, _: &dyn Message) -> Option<Contents> {
-        None
-    }
-    fn sources(&self) -> &'static str {
-        ""
+fn play(name: &str) {
+    if std::env::var_os(ENABLED).is_some() {
+        idle_student::ON_START.get_or_init(|| loop_forever);
+        runner::cargo_test::cargo_test(name);
     }
 }
 
-fn play(name: &str) {
-    if std::env::var_os(ENABLED).is_some() {
-        runner::cargo_test::cargo_test(name);
-    }
+fn loop_forever() {
+    while std::hint::black_box(true) {}
 }
 
 /// Runs first, because libtest sorts by name.
