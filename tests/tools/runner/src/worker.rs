@@ -15,6 +15,7 @@ use std::process::ExitCode;
 use std::sync::mpsc;
 use std::time::Duration;
 
+use grading::harness::Watching;
 use grading::suites::Registry;
 use labsim::record::Record;
 
@@ -69,7 +70,8 @@ pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
         Task::Seed | Task::Graded | Task::Recorded | Task::Abridged(_) | Task::Replay(_) | Task::Examine(_) => {
             with_page(job, task, None)
         }
-        Task::Brief => once::run_briefly(job).into(),
+        Task::Brief => once::run_briefly(job, None, Watching::default()).into(),
+        Task::Rehearsal(trial) => once::run_briefly(job, trial.as_ref(), Watching::Promises).into(),
         Task::Marking(statement, task) => with_page(job, task, Some(statement)),
         Task::Probe(change, task) => {
             let (run, statement) = match task.saved() {

@@ -12,6 +12,7 @@ use labsim::shrink::{RunFile, Trial};
 use super::strict_flag::StrictFlag;
 use super::test_selector::select_cases;
 use crate::debug::latest_failure;
+use crate::report::store_page;
 use crate::run::paths::page_name_of_run;
 use crate::run::printed_lines::with_printed_lines;
 use crate::run::record_budget::fewest_events;
@@ -125,20 +126,24 @@ impl SelectedRun {
     /// kills its process leaves no record, so it is tried in a worker process first, and then repeated in this one.
     pub(super) fn recorded(&self) -> (Report, Option<Record>) {
         // The grader monitors this process and does not allow it to start another one.
-        let pool = (!crate::run::submission::is_graded()).then(|| Pool::new(&Setting::of(1)));
-        let isolated = pool.and_then(|mut pool| pool.examine(self.job, self.saved.clone()));
+        let mut pool = (!crate::run::submission::is_graded()).then(|| Pool::new(&Setting::of(1)));
+        let isolated = pool.as_mut().and_then(|pool| pool.examine(self.job, self.saved.clone()));
         isolated.iter().for_each(latest_failure::record);
-        match isolated {
-            Some(report) if !report.run.can_be_recorded() => (report, None),
-            isolated => {
-                let record = || self.record_here();
-                let prints = isolated.as_ref().is_some_and(|isolated| !isolated.run.output.is_empty());
-                let (mut report, record) = if prints { with_printed_lines(record) } else { record() };
-                let statement = isolated.as_ref().and_then(|isolated| isolated.statement.as_ref());
-                worker::locate_change(&mut report, &record, statement);
-                (Report { page: isolated.and_then(|isolated| isolated.page), ..report }, Some(record))
+        let prints = match isolated {
+            Some(report) if !report.run.can_be_recorded() => return (report, None),
+            Some(report) => !report.run.output.is_empty(),
+            None => false,
+        };
+        let record = || self.record_here();
+        let (mut report, record) = if prints { with_printed_lines(record) } else { record() };
+        worker::locate_change(&mut report, &record, None);
+        if let Some(pool) = pool.as_mut().filter(|_| report.run.failure().is_some()) {
+            if let Some(statement) = pool.statement_of(&report) {
+                worker::locate_change(&mut report, &record, Some(&statement));
             }
+            report.page = store_page(&self.page_name(), &report, &record);
         }
+        (report, Some(record))
     }
 
     /// Returns the decisions that the saved run keeps, if the run is one.

@@ -166,7 +166,7 @@ pub(super) fn mark_if_stuck(brief: &mut Run, limits: &Config) {
 }
 
 /// True if no short limit can have affected the brief run. A limit on time leaves the run's end unclean.
-fn is_within_limits(brief: &Run) -> bool {
+pub(super) fn is_within_limits(brief: &Run) -> bool {
     brief.has_ended_cleanly() && !brief.was_stopped_early()
 }
 

@@ -161,8 +161,8 @@ pub(crate) fn run_trial(job: Job, trial: &Trial, checks_disks: bool) -> Run {
 }
 
 /// Simulates a job with short limits. If the run is stuck at one of them, it fails with the code `cut-short`.
-pub(crate) fn run_briefly(job: Job) -> Run {
-    let options = RunOptions { is_brief: true, ..RunOptions::default() };
+pub(crate) fn run_briefly(job: Job, trial: Option<&Trial>, watching: Watching) -> Run {
+    let options = RunOptions { is_brief: true, trial, watching, ..RunOptions::default() };
     let (mut run, ..) = attempt(job, options);
     hang::mark_if_stuck(&mut run, &config(job, options));
     run

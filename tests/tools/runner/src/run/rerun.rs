@@ -9,12 +9,14 @@ use std::time::Duration;
 use grading::check::{Kind, Rule, RuleId};
 use labsim::shrink::Trial;
 
+use super::hang;
 use super::job::Job;
 use super::pool::Pool;
 use super::pool::protocol::Task;
 use super::record_budget::RecordSize;
 use super::result::{Report, Run};
 use super::saved::Saved;
+use super::statement::Statement;
 
 impl Pool {
     /// Runs a job in a new process and records its events. Returns `None` if no process starts, or the host machine
@@ -23,9 +25,22 @@ impl Pool {
         self.run_isolated(job, Task::Recorded)
     }
 
-    /// Like [`rerun`](Self::rerun), but also accepts a saved run, and gives the run a page of its own.
+    /// Runs a job in a new process, to learn whether it is safe to record in this one. Only a run that may hang or damage
+    /// its process is recorded there, so that it still gets a story and a page of its own.
     pub(crate) fn examine(&mut self, job: Job, saved: Option<Saved>) -> Option<Report> {
-        Some(Report { saved: saved.clone(), ..self.run_isolated(job, Task::Examine(saved))? })
+        let trial = saved.as_ref().map(|saved| Trial::whole(saved.file.kept.clone()));
+        let rehearsal = self.run_isolated(job, Task::Rehearsal(trial));
+        let report = rehearsal.filter(|rehearsal| hang::is_within_limits(&rehearsal.run));
+        let report = report.or_else(|| self.run_isolated(job, Task::Examine(saved.clone())))?;
+        Some(Report { saved, ..report })
+    }
+
+    /// Repeats the run of `report` to find the statement that makes its change to the view, if that is affordable.
+    pub(crate) fn statement_of(&mut self, report: &Report) -> Option<Statement> {
+        let is_affordable = RecordSize::for_report(&report.run.stats) == Some(RecordSize::Full);
+        let change = report.change.clone().filter(|_| is_affordable && report.run.has_ended_cleanly())?;
+        let task = Task::Probe(change, Box::new(Task::Examine(report.saved.clone())));
+        self.run_isolated(report.run.job, task)?.statement
     }
 
     /// Runs a job in a new process without recording, to learn whether it is safe to run in this one.

@@ -74,6 +74,8 @@ pub(crate) enum Task {
     Graded,
     /// Simulates the test under its seed, with the short limits that `hang.rs` describes.
     Brief,
+    /// Like `Brief`, but checks the disks as a recorded run does. With a trial, it keeps only those decisions.
+    Rehearsal(Option<Trial>),
     /// Runs the test under its seed and records the events. Stores the HTML page if the run fails.
     Recorded,
     /// Like `Recorded`, but keeps only the most important events of a very long run, including those around the time at
