@@ -135,7 +135,7 @@ impl Side {
     }
 
     fn execute(run: &SelectedRun, remark: &str) -> Result<Self, String> {
-        let (report, record) = run.recorded();
+        let (report, record) = run.recorded_once();
         let (name, run) = (report.arguments(), report.run);
         let record = record.ok_or_else(|| {
             format!("{name} did not terminate normally, so it was not recorded; see `cargo lab run {name}`")

@@ -159,8 +159,8 @@ impl SelectedRun {
                 let events = fewest_events(&tried.run.stats);
                 if events > QUICK_EVENTS_MAX {
                     eprintln!(
-                        "note: recording at least {events} events will take a while; to ask about several calls or \
-                         entries, save the run once with `replay --ndjson FILE`, and pass that file"
+                        "note: recording at least {events} events will take a while; to examine the run several \
+                         times, save it once with `replay --ndjson FILE`, and pass that file"
                     );
                 }
                 !tried.run.output.is_empty()

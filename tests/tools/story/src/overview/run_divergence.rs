@@ -46,7 +46,7 @@ pub fn diff(runs: [&Record; 2]) -> Option<String> {
     let text = format!("the runs diverge {after} (times in seconds):\n{}", lines(first, "the run has ended"));
     let numbers = |parting: Parting<'_>| parting.map(|event| event.map(|event| event.number));
     let heading = "the first difference in a server's or client's behavior:\n";
-    Some(match first_change(runs) {
+    Some(match first_change(runs, [one, other]) {
         Some(change) if numbers(change) == numbers(first) => text,
         Some(change) => text + heading + &lines(change, "nothing more"),
         None => text + "no server's recorded state differs before one of the runs ends\n",
@@ -89,11 +89,11 @@ fn comparable(runs: Runs<'_>) -> [Vec<Event<'_>>; 2] {
     runs.map(|run| run.events.iter().filter(is_in_both).filter(|event| !event.is_for_tracing()).collect())
 }
 
-/// Finds the first point at which a node acts differently in two runs. It compares each node's events in order, and
-/// ignores times.
-fn first_change(runs: Runs<'_>) -> Option<Parting<'_>> {
+/// Finds the first point at which a node acts differently in two runs. It compares each node's `comparable` events in
+/// order, and ignores times.
+fn first_change<'a>(runs: Runs<'a>, comparable: [Vec<Event<'a>>; 2]) -> Option<Parting<'a>> {
     let mut lanes: BTreeMap<_, [Vec<Event<'_>>; 2]> = BTreeMap::new();
-    for (run, events) in comparable(runs).into_iter().enumerate() {
+    for (run, events) in comparable.into_iter().enumerate() {
         for event in events.into_iter().filter(|event| is_action(event)) {
             // A service runs concurrently with its Raft, so their events are compared separately.
             let is_of_service = matches!(event.what, Apply { .. } | Installed { .. });
