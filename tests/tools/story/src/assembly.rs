@@ -1,7 +1,5 @@
 //! Builds the story of a run: it models the record, runs each analysis, and passes their results to `choice.rs`.
 
-use std::borrow::Cow;
-
 use grading::check::{Class, Code, Finding, Kind};
 use labsim::record::Record;
 
@@ -64,7 +62,7 @@ impl Story {
             local.node = None; // The finding's server is not in this group.
         }
         // A named group has a record of its own, in which its servers are the first nodes.
-        let group_trace = matches!(group.record, Cow::Owned(_)).then(|| Trace::new(&group.record));
+        let group_trace = group.own_trace();
         let group_model = group_trace.as_ref().map(|trace| Model::new(trace, group.topology()));
         let runs = Run::new(model, finding).zip(Run::new(group_model.as_ref().unwrap_or(model), &local));
         let Some((whole, of_group)) = runs else {

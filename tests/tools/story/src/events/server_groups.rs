@@ -12,6 +12,7 @@ use labsim::node::NodeId;
 use labsim::record::{Event, Record};
 use raft_interface::ServerId;
 
+use super::Trace;
 use super::decode::{TypedEvent, What, rewriting, server_id};
 
 /// Reads from a record which groups of servers the run had. The first group is the `servers` servers of the test's
@@ -124,6 +125,11 @@ impl<'a> GroupRecord<'a> {
         threads.iter_mut().for_each(|thread| thread.node = renumber_node(thread.node));
         let events = whole.events.iter().filter(is_kept).map(event).collect();
         Self { record: Cow::Owned(Record { events, threads, nodes, dropped: whole.dropped }), layout }
+    }
+
+    /// Decodes the group's events, unless they are those of the whole run.
+    pub(crate) fn own_trace(&self) -> Option<Trace<'_>> {
+        matches!(self.record, Cow::Owned(_)).then(|| Trace::new(&self.record))
     }
 
     /// Returns the topology of the renumbered record, in which this group is the only one.

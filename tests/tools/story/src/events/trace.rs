@@ -1,5 +1,6 @@
 //! Provides the decoded events of a run, and finds those that are linked to a given event.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -12,15 +13,18 @@ use crate::grouped;
 
 pub(crate) type Event<'a> = &'a TypedEvent<'a>;
 
+/// The indexes in [`Trace::events`] of the events with each key. Most readers need none of these, so they are lazy.
+type Positions<K> = OnceCell<BTreeMap<K, Vec<usize>>>;
+
 pub(crate) struct Trace<'a> {
     record: &'a Record,
     pub(crate) events: Vec<TypedEvent<'a>>,
     /// For each RPC ID, the indexes in `events` of its messages, duplicates, losses and failure.
-    calls: BTreeMap<u64, Vec<usize>>,
+    calls: Positions<u64>,
     /// For each node, the indexes in `events` of its events.
-    nodes: BTreeMap<Option<ServerId>, Vec<usize>>,
+    nodes: Positions<Option<ServerId>>,
     /// For each thread, the indexes in `events` of its events.
-    threads: BTreeMap<u32, Vec<usize>>,
+    threads: Positions<u32>,
 }
 
 impl<'a> Trace<'a> {
@@ -28,12 +32,27 @@ impl<'a> Trace<'a> {
         let mut events = Vec::from_iter(record.events.iter().map(TypedEvent::decode));
         links::mark_elections(&mut events);
         links::mark_disk_owners(&mut events);
-        let positions = || events.iter().zip(0..);
-        let of_calls = positions().filter(|(event, _)| !matches!(event.what, What::Diversion { .. }));
-        let calls = grouped(of_calls.filter_map(|(event, position)| Some((event.call()?, position))));
-        let nodes = grouped(positions().map(|(event, position)| (event.node, position)));
-        let threads = grouped(positions().map(|(event, position)| (event.thread, position)));
-        Self { record, events, calls, nodes, threads }
+        Self { record, events, calls: OnceCell::new(), nodes: OnceCell::new(), threads: OnceCell::new() }
+    }
+
+    fn calls(&self) -> &BTreeMap<u64, Vec<usize>> {
+        self.positions(&self.calls, |event| event.call().filter(|_| !matches!(event.what, What::Diversion { .. })))
+    }
+
+    fn nodes(&self) -> &BTreeMap<Option<ServerId>, Vec<usize>> {
+        self.positions(&self.nodes, |event| Some(event.node))
+    }
+
+    fn threads(&self) -> &BTreeMap<u32, Vec<usize>> {
+        self.positions(&self.threads, |event| Some(event.thread))
+    }
+
+    fn positions<'p, K: Ord>(
+        &self,
+        cell: &'p Positions<K>,
+        key: fn(&TypedEvent<'_>) -> Option<K>,
+    ) -> &'p BTreeMap<K, Vec<usize>> {
+        cell.get_or_init(|| grouped(self.events.iter().zip(0..).filter_map(|(event, at)| Some((key(event)?, at)))))
     }
 
     /// Returns false if the recorder has dropped events. The absence of an event then proves nothing.
@@ -73,7 +92,7 @@ impl<'a> Trace<'a> {
         node: Option<ServerId>,
         end: u64,
     ) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
-        self.within(self.nodes.get(&node), 0..end)
+        self.within(self.nodes().get(&node), 0..end)
     }
 
     /// Returns the earlier events on the node of `event`, the latest first.
@@ -83,7 +102,7 @@ impl<'a> Trace<'a> {
 
     /// Returns the later events on the node of `event`, in order.
     pub(crate) fn on_node_after(&'a self, event: Event<'a>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone {
-        self.within(self.nodes.get(&event.node), event.number + 1..u64::MAX)
+        self.within(self.nodes().get(&event.node), event.number + 1..u64::MAX)
     }
 
     /// Returns the events at `positions` that have one of these `numbers`, in order.
@@ -105,7 +124,7 @@ impl<'a> Trace<'a> {
 
     /// Returns the events of `thread` that have one of these `numbers`, in order.
     pub(crate) fn of_thread(&'a self, thread: u32, numbers: Range<u64>) -> impl DoubleEndedIterator<Item = Event<'a>> {
-        self.within(self.threads.get(&thread), numbers)
+        self.within(self.threads().get(&thread), numbers)
     }
 
     /// Returns the event in which the program spawned `thread`, or `None` if the test or the network spawned it.
@@ -116,13 +135,13 @@ impl<'a> Trace<'a> {
 
     /// Returns the earlier events of the thread of `event`, the latest first.
     pub(crate) fn in_thread_before(&'a self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone {
-        let own = self.within(self.threads.get(&event.thread), 0..event.number).rev();
+        let own = self.within(self.threads().get(&event.thread), 0..event.number).rev();
         own.take_while(|other| !matches!(other.what, What::ThreadBegin))
     }
 
     /// Returns the later events of the thread of `event`, in order.
     pub(crate) fn in_thread_after(&'a self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone {
-        let own = self.within(self.threads.get(&event.thread), event.number + 1..u64::MAX);
+        let own = self.within(self.threads().get(&event.thread), event.number + 1..u64::MAX);
         own.take_while(|other| !matches!(other.what, What::ThreadEnd))
     }
 
@@ -143,7 +162,7 @@ impl<'a> Trace<'a> {
 
     /// Returns the messages, duplicates, losses and failure of the RPC with this ID, in order.
     pub(crate) fn of_call(&self, call: u64) -> impl DoubleEndedIterator<Item = &TypedEvent<'a>> + Clone {
-        self.calls.get(&call).into_iter().flatten().map(|position| &self.events[*position])
+        self.calls().get(&call).into_iter().flatten().map(|position| &self.events[*position])
     }
 
     /// Returns the events in which the request of the RPC with this ID and its duplicates reach the server, in order.

@@ -38,15 +38,18 @@ struct Mark<'a> {
 /// test's setup.
 pub fn labelled(record: &Record, servers: usize) -> Record {
     let mut copy = record.clone();
-    add_fields(&mut copy, GroupRecord::all(record, servers).iter().flat_map(labels).collect());
-    add_fields(&mut copy, rpcs::fields_for_page(record));
+    let whole = Trace::new(record);
+    for group in GroupRecord::all(record, servers) {
+        add_fields(&mut copy, labels(&group, group.own_trace().as_ref().unwrap_or(&whole)));
+    }
+    add_fields(&mut copy, rpcs::fields_for_page(&whole));
     copy
 }
 
 /// Computes the extra event fields that the HTML page needs to draw one server group: text labels, and which servers
 /// are cut off from a majority. Each field is paired with the number of its event.
-fn labels(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
-    let (trace, mut cluster) = (Trace::new(&group.record), ClusterState::new(group.servers()));
+fn labels(group: &GroupRecord<'_>, trace: &Trace<'_>) -> Vec<(u64, Field)> {
+    let mut cluster = ClusterState::new(group.servers());
     let (mut fields, mut isolated): (Vec<(u64, Field)>, _) = (Vec::new(), Vec::new());
     let mut marks: BTreeMap<ServerId, Vec<Mark<'_>>> = BTreeMap::new();
     for event in &trace.events {

@@ -23,17 +23,18 @@ enum Topic {
 
 /// Returns the highlights of all server groups, and the lab's own events that it has flagged as highlights.
 pub(crate) fn of_run(record: &Record, servers: usize) -> Vec<Step> {
+    let whole = Trace::new(record);
     let mut steps = Vec::new();
     for group in GroupRecord::all(record, servers) {
-        let trace = Trace::new(&group.record);
-        let mut own = chapters(&trace, group.servers());
+        let own_trace = group.own_trace();
+        let trace = own_trace.as_ref().unwrap_or(&whole);
+        let mut own = chapters(trace, group.servers());
         if group.layout.name.is_none() && !group.layout.is_raft {
-            own.extend(first_calls(&trace));
+            own.extend(first_calls(trace));
         }
         steps.extend(own.into_iter().map(|step| Step { text: group.named(&step.text), ..step }));
     }
-    let trace = Trace::new(record);
-    let narrated = trace.events.iter().filter(|event| event.is_highlight());
+    let narrated = whole.events.iter().filter(|event| event.is_highlight());
     steps.extend(narrated.filter_map(|event| Some(step(event, event.narration()?))));
     steps.sort_by_key(Step::event_number);
     steps

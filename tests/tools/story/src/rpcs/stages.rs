@@ -49,9 +49,8 @@ fn missing_call(rpcs: &Rpcs<'_>, number: u64) -> String {
 ///
 /// Each event of a call gets its description in `life`, and the request also gets the `conclusion`. In a shrunk run, a
 /// loss that is a separate decision gets that decision's name in `decision`.
-pub(crate) fn fields_for_page(record: &Record) -> Vec<(u64, Field)> {
-    let trace = Trace::new(record);
-    let rpcs = Rpcs::new(&trace);
+pub(crate) fn fields_for_page<'a>(trace: &'a Trace<'a>) -> Vec<(u64, Field)> {
+    let rpcs = Rpcs::new(trace);
     let mut fields = Vec::new();
     for rpc in rpcs.iter() {
         fields.push((rpc.send.number, ("conclusion", rpcs.conclusion(rpc).into())));

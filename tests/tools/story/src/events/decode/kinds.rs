@@ -16,7 +16,15 @@ pub(super) fn decode(event: &Event) -> What<'_> {
     let number = |name| event.number_of(name).unwrap_or_default();
     let text = |name| event.text_of(name).unwrap_or_default();
     let server = |name| server_id(number(name));
+    // The arms are tried in order, and most events are of the first three kinds.
     match event.kind {
+        "flow" => match text("action") {
+            "wait" => What::Waits(structure(event, "waits_for").unwrap_or(Wait::Time)),
+            name => What::Flow(action(name)),
+        },
+        "send" => What::Send(message(event)),
+        "deliver" => What::Deliver(message(event)),
+
         "boot" => What::Boot(whole_state(event)),
         "state" => What::State(whole_state(event)),
         "term" => What::Term { term: number("term"), before: number("before") },
@@ -64,8 +72,6 @@ pub(super) fn decode(event: &Event) -> What<'_> {
         "warning" => What::Warning,
         "violation" | "fail" => What::End,
 
-        "send" => What::Send(message(event)),
-        "deliver" => What::Deliver(message(event)),
         "loss" => {
             let why = loss_cause(text("why"));
             What::Loss { call: number("call"), is_request: text("leg") == "request", to: server("to"), why }
@@ -90,8 +96,6 @@ pub(super) fn decode(event: &Event) -> What<'_> {
         "clock" => What::Clock,
         "decision" => What::Decision,
 
-        "flow" if text("action") == "wait" => What::Waits(structure(event, "waits_for").unwrap_or(Wait::Time)),
-        "flow" => What::Flow(action(text("action"))),
         "timer" => What::Timer { waited: Duration::from_micros(number("waited_us")) },
         "thread" => What::ThreadBegin,
         "thread_end" => What::ThreadEnd,
