@@ -4,6 +4,7 @@
 
 use std::fs::File;
 use std::io::BufReader;
+use std::mem::ManuallyDrop;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -87,6 +88,7 @@ impl Replay {
         let is_stdout_taken = is_stdout_taken(&[&ndjson, &html], self.log.is_requested())?;
         let (result, record) = selected.recorded();
         let Some(record) = record else { return Ok(without_record(&result, self.verbose, is_stdout_taken)) };
+        let record = ManuallyDrop::new(record); // Freeing millions of fields would only delay the exit.
         let written = [
             ndjson.map(|file| file.write(|to| report::write_run_record(&result, &record, to))),
             html.as_ref().map(|file| file.write(|to| report::write_run_page(&result, &record, to))),
@@ -154,7 +156,7 @@ impl Why {
             return Ok(exit_code(recorded.finding().map(|broken| broken.kind)));
         }
         let (result, record) = self.run.choose(registry)?.recorded_once();
-        let Some(record) = record else { return Ok(without_record(&result, false, false)) };
+        let Some(record) = record.map(ManuallyDrop::new) else { return Ok(without_record(&result, false, false)) };
         print(&self.answer(&record, result.run.stats.servers)?);
         note_dropped_events(&record);
         Ok(exit(&result))
@@ -201,9 +203,8 @@ fn field_changes(record: &Record, servers: usize, server: &str, field: &str) -> 
 /// Returns a copy of `record` that contains only the program's printed lines and `log` messages.
 fn own_output(record: &Record) -> Record {
     let is_own = |topic: &str| topic == labsim::note::PRINTED || logger::is_topic_of_record(topic);
-    let mut own = record.clone();
-    own.events.retain(|event| event.kind == "note" && event.text_of("topic").is_some_and(is_own));
-    own
+    let notes = record.events.iter().filter(|event| event.kind == "note" && event.text_of("topic").is_some_and(is_own));
+    Record { events: notes.cloned().collect(), threads: record.threads.clone(), nodes: record.nodes.clone(), ..*record }
 }
 
 fn without_record(result: &Report, is_verbose: bool, is_stdout_taken: bool) -> ExitCode {
