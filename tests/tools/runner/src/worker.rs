@@ -22,6 +22,7 @@ use labsim::record::Record;
 use crate::report::{explanation, store_page};
 use crate::run::paths::{page_name_of_report, page_name_of_run};
 use crate::run::pool::protocol::{Task, WorkerReply, WorkerRequest, send};
+use crate::run::print_check::PrintCheck;
 use crate::run::printed_lines::with_printed_lines;
 use crate::run::record_budget::RecordSize;
 use crate::run::statement::{Change, Statement};
@@ -43,6 +44,7 @@ pub fn serve(registry: &Registry) -> ExitCode {
         }
     };
     logger::install(); // Do this now, so that a `RUST_LOG` warning is not taken for a run's output.
+    let print_check = PrintCheck::start();
     reply(&WorkerReply::Ready);
     for line in lines {
         // Parse from bytes, as the pool does for replies, so that shared deserializers are compiled only once.
@@ -50,7 +52,7 @@ pub fn serve(registry: &Registry) -> ExitCode {
         reply(&WorkerReply::Begin);
         let job = request.job(registry).expect("the pool has the same registry");
         let report = execute(job, request.mode, &request.task);
-        let exits = report.run.process != ProcessState::Intact || !once::printing_works(PRINT_TIMEOUT);
+        let exits = report.run.process != ProcessState::Intact || !print_check.passes(PRINT_TIMEOUT);
         reply(&WorkerReply::Done { exits, report: Box::new(report.with_job(())) });
         if exits {
             labsim::exit(0);

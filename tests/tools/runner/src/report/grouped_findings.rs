@@ -90,6 +90,9 @@ impl Bugs {
     /// Adds the findings of a run that has just ended.
     pub(crate) fn add(&mut self, report: Report) {
         let (file, run) = (report.saved.as_ref().map(|_| report.arguments()), &report.run);
+        if run.failure().is_none() && run.warnings.is_empty() {
+            return;
+        }
         if let Some(new) = self.add_findings(&run.into(), file.as_deref(), run.job.strictness, run.stats.is_real) {
             self.all[new].report = Some(report);
         }

@@ -25,6 +25,7 @@ pub(crate) mod own_test;
 mod part_search;
 pub(crate) mod paths;
 pub(crate) mod pool;
+pub(crate) mod print_check;
 pub(crate) mod printed_lines;
 pub(crate) mod provided_code;
 pub(crate) mod record_budget;

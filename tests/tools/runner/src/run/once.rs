@@ -1,7 +1,6 @@
 //! Runs a single job in the current process. This module sets up the simulator, runs the test and converts the result
 //! to an [`Outcome`].
 
-use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -19,6 +18,7 @@ use labsim::{Config, FailureKind, Scheduler, Trace};
 use story::{Origin, Story, TimeAccount};
 
 use super::job::{Job, Mode};
+use super::print_check::PrintCheck;
 use super::record_budget::RecordSize;
 use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
 use super::statement::{Change, Probe, Statement};
@@ -250,7 +250,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         Ok(ended) => {
             let stats = &mut run.stats;
             (stats.elapsed, stats.cpu, stats.steps, stats.hash) = (ended.elapsed, ended.cpu, ended.steps, ended.hash);
-            let must_exit = ended.fatal || ended.abandoned && !printing_works(PRINT_TIMEOUT);
+            let must_exit = ended.fatal || ended.abandoned && !PrintCheck::start().passes(PRINT_TIMEOUT);
             run.process = ProcessState::new(ended.abandoned, must_exit);
             match ended.result {
                 Ok(_) => {}
@@ -364,17 +364,3 @@ fn finding_of_panic(failure: &labsim::Failure, artifacts: &RunArtifacts) -> Opti
 /// How long to wait for the locks of stdout and stderr, to find out whether a stuck thread of a finished run holds one.
 /// Other threads hold them only briefly.
 const PRINT_TIMEOUT: Duration = Duration::from_millis(500);
-
-/// True if this process can still print, that is, no dead or stuck thread holds the lock of stdout or stderr. A new
-/// thread must flush stdout and take both locks within `timeout`. If the OS refuses to start that thread, printing is
-/// assumed to work.
-pub(crate) fn printing_works(timeout: Duration) -> bool {
-    let (done_tx, done_rx) = std::sync::mpsc::channel();
-    let printing = std::thread::Builder::new().spawn(move || {
-        let _ = std::io::stdout().flush(); // Only the lock matters, so write errors are ignored.
-        drop(std::io::stderr().lock());
-        print!(""); // The test harness's output capture has a separate lock.
-        let _ = done_tx.send(());
-    });
-    printing.is_err() || load::receive(&done_rx, timeout).is_ok()
-}
