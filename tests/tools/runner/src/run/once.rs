@@ -131,10 +131,11 @@ fn explain(run: &Run, record: &mut Record) -> (Option<Story>, Option<Origin>, Op
     (Some(story), origin, account)
 }
 
-/// Simulates a job once and records its events, without explaining a failure.
+/// Simulates a job once and records its events. It neither explains a failure nor adds the fields that only pages and
+/// event files need.
 pub(crate) fn record_only(job: Job, trial: Option<&Trial>) -> (Run, Record) {
     let (run, _, mut record) = attempt(job, RunOptions::recording(trial));
-    story::events::complete(&mut record, run.stats.servers);
+    story::events::add_faults(&mut record, run.stats.servers);
     (run, record)
 }
 

@@ -57,7 +57,8 @@ pub(crate) use self::decode::{
     Action, Body, Ending, Explanation, Held, Key, LossCause, Message, Promise, Thread, TypedEvent, Wait, What,
     server_id,
 };
-pub(crate) use self::links::completion::{LinkChange, add_faults, link_changes};
+pub use self::links::completion::add_faults;
+pub(crate) use self::links::completion::{LinkChange, link_changes};
 pub use self::log_filter::{LogFilter, find_node};
 pub use self::ndjson::{Header, VERSION, write_ndjson};
 pub use self::read::{Recorded, read_ndjson, read_ndjson_header};

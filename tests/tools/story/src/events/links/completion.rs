@@ -13,7 +13,7 @@ const TOGETHER: Duration = Duration::from_micros(200);
 
 /// Adds the resulting partition (`groups`) to changes of links, and what the test did to a message (`diverted` and
 /// `diverted_by`) to its `send` event. A `pause` that is part of a crash gets the kind `freeze`.
-pub(crate) fn add_faults(record: &mut Record, servers: usize) {
+pub fn add_faults(record: &mut Record, servers: usize) {
     mark_freezes(record);
     let partitions = GroupRecord::all(record, servers).iter().flat_map(partitions).collect();
     add_fields(record, [partitions, diversions(record)].concat());
