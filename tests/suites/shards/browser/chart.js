@@ -29,20 +29,20 @@ const lateStepsHaveTheirOwnSigns = async (page, file, address) => {
   for (const { number, turn, step } of late) {
     await goTo(page, address, `event=${number}`);
     assert.equal(await text(page, `#picture [data-event="${number}"] .letter.${turn}`), step[0]);
-    assert.match(await text(page, "#about"), /(rejects .* as outdated|answers Ok to a repeated).*; shard \d+ is served by g2, .* to the end/);
+    assert.match(await text(page, "#inspector .of-heading"), /(rejects .* as outdated|answers Ok to a repeated).*shard \d+ is served by g2, .* to the end/);
   }
 };
 
 const aCallIsFollowedAcrossAMove = async (page) => {
   assert.equal(await count(page, "#picture .dimmed"), 0);
   await page.locator("#notable").selectOption({ index: 1 });
-  const lines = await texts(page, "#itinerary span");
+  const lines = await texts(page, ".of-operation span");
   const inOrder = [/^C0 calls/, /^g1 answers Write: Ok.*the reply is lost \(\d+.times\)/, /Ok to Freeze/, /Ok to Install/, /makes configuration 2 current/,
     /^reads the store, where configuration 2/, /^g2 answers Write: Ok\(\(\)\)$/, /^the call returns Done/];
   assert.match(lines.join("\n"), new RegExp(inOrder.map(({ source }) => source).join("[^]*"), "m"));
-  await click(page, "#itinerary button", "Ok to Install");
+  await click(page, ".of-operation a", "Ok to Install");
   await page.reload();
-  assert.deepEqual(await texts(page, "#itinerary span"), lines);
+  assert.deepEqual(await texts(page, ".of-operation span"), lines);
   assert.match((await texts(page, "#picture .followed .saying")).join("\n"), /^Install to S\d/m);
   assert.equal(await count(page, "#picture .followed .shard-step"), 3);
   assert.deepEqual([await count(page, '#picture .dimmed[data-about*="served by g2"]'), await count(page, "#picture .dimmed .held")], [0, 11]);
@@ -50,12 +50,12 @@ const aCallIsFollowedAcrossAMove = async (page) => {
   assert.ok(await page.locator("#picture .dimmed").first().evaluate((element) => getComputedStyle(element).opacity) < 0.5);
 
   await press(page, "Escape");
-  assert.deepEqual([await count(page, "#picture .dimmed"), await count(page, "#itinerary li"), page.url().includes("call=")], [0, 0, false]);
+  assert.deepEqual([await count(page, "#picture .dimmed"), await count(page, ".of-operation li"), page.url().includes("call=")], [0, 0, false]);
   await press(page, "c");
-  assert.deepEqual(await texts(page, "#itinerary span"), lines);
+  assert.deepEqual(await texts(page, ".of-operation span"), lines);
   await page.locator("#unfollow").click();
   await click(page, "#picture .call.notable");
-  assert.deepEqual(await texts(page, "#itinerary span"), lines);
+  assert.deepEqual(await texts(page, ".of-operation span"), lines);
 };
 
 const manyClientsShareColumns = async (page, file, address) => {

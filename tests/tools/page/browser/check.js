@@ -14,7 +14,7 @@ const entriesOf = (folder) => (fs.statSync(folder, { throwIfNoEntry: false })?.i
 // A passing run, given as `{ test, seed }`, may stand in place of the path.
 const filesOfLabs = ["tests/suites", "labs"].flatMap(entriesOf).filter((lab) => fs.statSync(lab).isDirectory())
   .flatMap((lab) => entriesOf(path.join(lab, "browser"))).filter((file) => file.endsWith(".js"));
-const uses = ["./uses.js", "./groups.js", "./lab_hooks.js", "./player.js", ...filesOfLabs].flatMap((file) => {
+const uses = ["./uses.js", "./groups.js", "./lab_hooks.js", "./player.js", "./inspector.js", "./small_window.js", "./moments.js", ...filesOfLabs].flatMap((file) => {
   assert.ok(Array.isArray(require(file).uses), `${file} must export the list \`uses\``);
   return require(file).uses;
 });
@@ -34,7 +34,8 @@ const differences = (expected) => {
   const { whole_from: first = 0 } = run.header;
   for (const { number, ...state } of expected.states.filter((one) => one.number >= first)) {
     const { lives, down, cut } = stateAt(run.events.findLastIndex((event) => event.number <= number));
-    if (!same({ lives, down, cut: cut.size }, state)) found.push(`another state at event ${number}`);
+    const whole = lives.map((life) => life && Object.fromEntries(Object.keys(state.lives.find(Boolean) ?? {}).map((key) => [key, key === "entries" ? entriesOf(life) : life[key]])));
+    if (!same({ lives: whole, down, cut: cut.size }, state)) found.push(`another state at event ${number}`);
   }
   const messages = messagesOf(run);
   const count = (name) => messages.flatMap((message) => message[name]).length;
@@ -94,7 +95,7 @@ const check = async (page, file, address) => {
   assert.match(await page.locator("#rows").innerText(), /<\/script><b id=markup>x/, file);
   assert.equal(await page.locator("#markup").count(), 0, `${file}: a text has become markup`);
   await page.locator("#filter").fill("leader term");
-  const found = page.locator("#rows button");
+  const found = page.locator("#rows .row");
   if (await found.count() > 0) {
     await found.first().click();
     assert.match(page.url(), /#(event|step)=\d+$/);
@@ -199,19 +200,26 @@ const writePage = ({ test, seed }) => {
 const checkRuns = async (browser) => {
   const pages = fs.readdirSync(folder).filter((file) => file.endsWith(".html"));
   assert.ok(pages.length > 0, `no pages in ${folder}`);
+  const { ONLY: only = "" } = process.env;
   const generated = path.join(folder, "generated");
-  const runs = fs.readdirSync(generated);
+  const runs = fs.readdirSync(generated).filter((file) => `generated/${file}`.includes(only));
   const tab = await browser.newPage();
   // Each page also plays once. It does so after its first use, which saves loading it again.
   const played = new Set();
-  const visitAndPlay = (file, use) => visit(tab, file, async (...given) => {
-    await use?.(...given);
-    if (!played.has(file)) await itPlays(...given);
-    played.add(file);
-  });
+  let used = 0;
+  const visitAndPlay = async (run, use) => {
+    if (!`${run.test ?? run} ${use?.name}`.includes(only)) return;
+    const file = typeof run === "string" ? run : writePage(run);
+    await visit(tab, file, async (...given) => {
+      await use?.(...given);
+      if (!played.has(file)) await itPlays(...given);
+      played.add(file);
+    });
+    if (use) used += 1;
+  };
   const others = fs.readdirSync(path.join(folder, "red")).filter((file) => file.endsWith(".html")).map((file) => `red/${file}`);
   for (const file of pages) await visitAndPlay(file, check);
-  for (const [run, use] of uses) await visitAndPlay(typeof run === "string" ? run : writePage(run), use);
+  for (const [run, use] of uses) await visitAndPlay(run, use);
   for (const file of others) if (!played.has(file)) await visitAndPlay(file);
   // A page loads no other file: this is the test's own doing.
   const page = await browser.newPage({ bypassCSP: true });
@@ -222,13 +230,14 @@ const checkRuns = async (browser) => {
     assert.deepEqual(await page.evaluate(differences), [], file);
     await script.evaluate((element) => element.remove());
   }
-  console.log(`${pages.length} pages show what they must, ${uses.length} uses work, ${played.size} pages play, and the states of ${runs.length} more runs are right`);
+  assert.ok(played.size + runs.length > 0, `no check has ${only} in its name`);
+  console.log(`${used} uses work, ${played.size} pages play, and the states of ${runs.length} more runs are right`);
 };
 
 (async () => {
   const browser = await chromium.launch({ executablePath: process.env.BROWSER, args: ["--no-sandbox"] });
   try {
-    await checkClasses(browser);
+    if (!process.env.ONLY) await checkClasses(browser);
     if (folder !== undefined) await checkRuns(browser);
   } finally {
     await browser.close();

@@ -24,11 +24,12 @@ const readPicture = () => {
     held: all("#stage .held").map(({ dataset }) => dataset.link),
     servers: all("#roster .server").map((row) => {
       const [node] = all(`#stage [data-node="${row.dataset.node}"]`);
+      const stretches = all(`#logs [data-node="${row.dataset.node}"] .stretch`);
       return {
         point: pointOf(node),
         role: text(".role", node),
-        log: all(".entry", row).map(({ textContent }) => Number(textContent)),
-        committed: all(".committed", row).length,
+        log: stretches.map(({ dataset }) => Number(dataset.term)),
+        committed: stretches.filter(({ classList }) => classList.contains("committed")).length,
         timer: text(".left", row),
         ring: parseFloat(`${all(".timer", node)[0].getAttribute("stroke-dasharray")}`),
       };

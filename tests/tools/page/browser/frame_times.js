@@ -44,7 +44,8 @@ const measure = async (page, file) => {
     }
     times.sort((a, b) => a - b);
     const [median, worst] = [times[times.length >> 1], times[times.length - 1]].map((ms) => ms.toFixed(1));
-    console.log(`  speed ${speed}: median ${median} ms, worst ${worst} ms, of ${times.length} frames`);
+    const mean = times.reduce((sum, ms) => sum + ms) / times.length;
+    console.log(`  speed ${speed}: median ${median} ms, mean ${mean.toFixed(1)} ms, worst ${worst} ms, of ${times.length} frames`);
   }
 };
 

@@ -43,7 +43,7 @@ const aStepOpensTheGroupThatHidesIt = async (page) => {
   await click(page, "#steps button", "controller: Partition");
   assert.deepEqual(await openParties(page), ["controller"]);
   await click(page, "#steps button", "shard: Partition");
-  assert.match(await text(page, "#about"), /partition: .*S2 \| .*S3/);
+  assert.match(await text(page, "#inspector"), /partition: .*S2 \| .*S3/);
   assert.deepEqual(await openParties(page), ["shard"]);
   await press(page, "g");
   assert.match((await texts(page, "#states .closed"))[1], /S3 S4 cut off/);

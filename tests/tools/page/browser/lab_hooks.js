@@ -12,7 +12,7 @@ const { count, drawn, goTo, text, texts } = require("./reader.js");
 const narrationsAreDrawnAndDescribed = async (page) => {
   for (const sentence of ["a ballot begins", "a file is written", "a line is appended", "the values differ"]) {
     await page.locator("#picture text", { hasText: sentence }).click();
-    assert.ok((await text(page, "#about")).startsWith(sentence), sentence);
+    assert.ok((await text(page, "#inspector .of-heading")).includes(sentence), sentence);
     assert.match(await text(page, "#debug"), /^cargo lab debug own_events --seed 0 --at (\d\.\d{6}s|line:\d)$/);
   }
   assert.equal(await count(page, "#states .chart"), 0);
@@ -33,7 +33,7 @@ const theExampleOfTheManualAddsItsChart = async (page, _file, address) => {
   assert.equal(await sign.evaluate((element) => getComputedStyle(element).fontWeight), "700");
   await sign.click();
   await drawn(page);
-  assert.match(await text(page, "#about"), /^a ballot begins; round 7/);
+  assert.match(await text(page, "#inspector .of-heading"), /a ballot begins.*round 7/);
   const head = await page.locator("#states .chart").boundingBox();
   const firstBar = await page.locator("#picture rect").first().boundingBox();
   assert.ok(head && firstBar && head.width === 60 && firstBar.x > head.x + head.width, "the nodes make room for the chart");

@@ -7,9 +7,9 @@ const { chromium } = require(path.resolve("target/browser/node_modules/playwrigh
 const [pages, pictures] = process.argv.slice(2).map((folder) => path.resolve(folder));
 
 (async () => {
-  const browser = await chromium.launch({ executablePath: process.env.BROWSER, args: ["--no-sandbox"] });
+  const browser = await chromium.launch({ executablePath: process.env.BROWSER, args: ["--no-sandbox", "--disable-lcd-text"] });
   try {
-    const page = await browser.newPage({ viewport: { width: 1200, height: 640 }, colorScheme: "light" });
+    const page = await browser.newPage({ viewport: { width: 1400, height: 700 }, colorScheme: "light" });
     for (const line of fs.readFileSync(path.join(pictures, "digests"), "utf8").trim().split("\n")) {
       const [name, event] = line.split(" ");
       await page.goto("about:blank");

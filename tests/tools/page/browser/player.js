@@ -160,7 +160,7 @@ const withoutAViewTimersAreEstimates = async (page, _file, address) => {
   const { timer, role } = (await picture(page)).servers[candidate.server];
   assert.deepEqual([timer[0], role], ["\u2248", ""]);
   assert.ok(Math.abs(parseFloat(timer.slice(1)) - (candidate.at_us - at_us) / 1000) < 5, timer);
-  assert.match(await page.locator("#player-legend").innerText(), /committed\. A thin ring .* estimated/);
+  assert.match(await page.locator("#player-legend").innerText(), /in flight\. A thin ring .* estimated/);
 };
 
 /** @type {Use} */

@@ -77,7 +77,7 @@ const thePointerPreviews = async (page) => {
   await page.locator("#headline").hover();
   assert.deepEqual([await text(page, "#states"), page.url(), await count(page, ".tracing")], [states, address, 0]);
   for (const key of ["Home", "ArrowRight"]) await press(page, key);
-  assert.match(await text(page, "#about"), /^S2 to S\d: RequestVote request, term 1, .* arrives after/);
+  assert.match(await text(page, "#inspector"), /^S2 sends RequestVote to S\d.*term1.*arrives after/);
 };
 
 const aMessageSaysWhatTheNetworkDid = async (page, file, address) => {
@@ -100,8 +100,8 @@ const aMessageSaysWhatTheNetworkDid = async (page, file, address) => {
   }
   const cuts = (await eventsOfKind(page, "cut")).filter(({ number }) => number < found.cut);
   assert.ok(cuts.length < 2 * 4, "a partition of five servers cuts at least four links in both directions");
-  assert.match(await text(page, "#about"), /lost: the link from S\d to S\d is cut\b.* some links are cut/);
-  assert.match(await text(page, "#life"), /^Call \d+.*stage 1: .*link: the (request|reply) is lost, because .*call\.rs:\d+.*returns Lost.*The handler/);
+  assert.match(await text(page, "#inspector"), /some links are cut.*lost: the link from S\d to S\d is cut\b/);
+  assert.match(await text(page, "#inspector .of-stages"), /^Call \d+.*stage 1: .*link: the (request|reply) is lost, because .*call\.rs:\d+.*returns Lost.*The handler/s);
   await press(page, "i");
   assert.match(await text(page, "#what-if-help"), /^This message is lost because the link from S\d to S\d is cut\b[^.]*\. That is not a random loss/);
   assert.equal(await page.locator("#what-if-lines").isVisible(), false);
@@ -111,10 +111,11 @@ const eventsAreFilteredAndEntriesNamed = async (page) => {
   await press(page, "/");
   await page.locator("#kind").selectOption("append");
   await page.locator("#node").selectOption("S1");
-  const rows = await page.locator("#rows button").allTextContents();
-  assert.ok(rows.length > 1 && rows.every((row) => / S1 +append /.test(row)), rows.join("\n"));
-  await page.locator("#rows button").first().click();
-  assert.match(await page.locator("#states .entry").first().getAttribute("title"), /^\d+$/);
+  const rows = await page.locator("#rows .row").allTextContents();
+  assert.ok(rows.length > 1 && rows.every((row) => /appendS1: /.test(row)), rows.join("\n"));
+  await page.locator("#rows .row").first().click();
+  await page.locator("#logs .row").nth(1).locator(".stretch").first().hover({ force: true });
+  assert.match(await text(page, "#about"), /^Entry 1 of S1: .* command \d+$/);
 };
 
 // The contrast of each colour of text on each ground, as WCAG 2 defines it.
@@ -205,7 +206,7 @@ const aPauseIsDrawn = async (page) => {
 const thePossibleCauseComesFirst = async (page) => {
   assert.match(await text(page, "#headline + #causes"), /^Possible cause: warning\[missed-notification\]/);
   await page.locator("#causes button").click();
-  assert.match(await text(page, "#about"), /warning.*missed-notification/);
+  assert.match(await text(page, "#inspector h2"), /warning.*missed-notification/);
 };
 
 const aLostHeartbeatNamesItsReceiver = async (page) => {
@@ -235,7 +236,7 @@ const theLogsFitTheirCellsWithoutAnyAppend = async (page) => {
   await page.setContent(whole.replace(/id="run">.*?<\/script>/s, (run) => run.replaceAll('"append"', '"omitted"')));
   await press(page, "End");
   assert.deepEqual(await eventsOfKind(page, "append"), []);
-  const overflows = await page.locator("#states .log").evaluateAll((logs) => logs.map((log) => log.getBoundingClientRect().bottom - log.parentElement.getBoundingClientRect().bottom));
+  const overflows = await page.locator("#logs .row:has(.stretch)").evaluateAll((logs) => logs.map((log) => log.getBoundingClientRect().bottom - log.closest("#logs").getBoundingClientRect().bottom));
   assert.ok(overflows.length > 0 && overflows.every((pixels) => pixels <= 0), `the logs overflow by ${overflows} pixels`);
 };
 

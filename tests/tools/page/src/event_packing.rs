@@ -2,7 +2,7 @@
 //!
 //! Event numbers and times are stored as deltas from the previous event. A cause is stored as a backward offset from
 //! the event's own number, and strings are stored as indexes into a string table. Each kind of event has one column per
-//! field. `scripts/data.js` decodes this format.
+//! field. The terms and digests of log entries are run-length encoded. `scripts/data.js` decodes this format.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;
@@ -10,82 +10,15 @@ use std::io;
 use labsim::record::{Event, Record, Value};
 use serde::Serialize;
 
-/// The framework's kinds of events that the page shows, or needs to reconstruct the servers' states.
-const SHOWN: [&str; 43] = [
-    "append",
-    "applied",
-    "apply",
-    "boot",
-    "call",
-    "check",
-    "clock",
-    "commit",
-    "crash",
-    "cut",
-    "deadline",
-    "deliver",
-    "duplicate",
-    "fail",
-    "heal",
-    "installed",
-    "members",
-    "invoke",
-    "link",
-    "loss",
-    "no_reply",
-    "note",
-    "order",
-    "pause",
-    "progress",
-    "restart",
-    "result",
-    "resume",
-    "return",
-    "role",
-    "saved",
-    "send",
-    "snapshot",
-    "stall",
-    "stall_end",
-    "state",
-    "sync",
-    "term",
-    "truncate",
-    "values",
-    "violation",
-    "vote",
-    "warning",
-];
-/// The framework's kinds of events that the page omits. A kind that is in neither list belongs to a lab.
-const OMITTED: [&str; 15] = [
-    "compact",
-    "decision",
-    "diversion",
-    "flow",
-    "group",
-    "kill",
-    "lock_wait",
-    "preempt",
-    "probe",
-    "recovered",
-    "recovery",
-    "thread",
-    "thread_end",
-    "timer",
-    "write",
-];
-/// The maximum number of events that the page shows in full, which is as many as a browser loads in a second. A longer
-/// run shows its last events in full. Before those, the page keeps only the kinds in `ALWAYS_SHOWN`, a lab's own
-/// events, and the events that the story cites. A run with named groups also keeps up to this many events outside the
-/// groups.
-const EVENTS_MAX: usize = 30_000;
-const ALWAYS_SHOWN: [&str; 14] = [
-    "boot", "clock", "crash", "cut", "heal", "link", "members", "pause", "restart", "resume", "role", "term", "vote",
-    "warning",
-];
+use crate::Words;
+use crate::commands::commands;
+use crate::event_choice::{Chosen, causes, choose, is_of_lab};
+
 /// The fields of the framework's events that are not written to the HTML page. `kind` is among them because a finding's
 /// field of that name would clash with the kind of its event.
-const LEFT_OUT: [&str; 19] = [
+const LEFT_OUT: [&str; 21] = [
+    "digest",
+    "led_to",
     "decided_at",
     "delay_us",
     "delays",
@@ -119,22 +52,13 @@ const RENAMED: [(&str, &str); 9] = [
     ("thread", "own_thread"),
 ];
 
-/// Returns true if a lab has recorded this event: it has a narration, or a kind that the framework does not have.
-fn is_of_lab(event: &Event) -> bool {
-    event.field("narration").is_some() || !(SHOWN.contains(&event.kind) || OMITTED.contains(&event.kind))
-}
-
-/// Returns true if the page includes this kind of event even when the story does not cite it.
-fn is_shown(event: &Event) -> bool {
-    SHOWN.contains(&event.kind) || is_of_lab(event)
-}
-
 /// Returns the name of an event's field on the page, or `None` if the page omits the field.
 fn name_on_page<'a>(event: &Event, name: &'a str) -> Option<&'a str> {
     let renamed = RENAMED.iter().find(|(taken, _)| *taken == name);
     match renamed {
         Some((_, own)) if is_of_lab(event) => Some(own),
         _ if LEFT_OUT.contains(&name) && !is_of_lab(event) => None,
+        _ if name == "digests" && event.kind == "send" => None,
         _ => Some(name),
     }
 }
@@ -143,13 +67,14 @@ fn name_on_page<'a>(event: &Event, name: &'a str) -> Option<&'a str> {
 #[derive(Serialize)]
 pub(crate) struct Packed<'a> {
     header: serde_json::Value,
-    strings: Vec<&'a str>,
+    strings: Vec<String>,
+    /// The distinct digests of log entries, each with its command if the record shows it.
+    digests: Vec<(u64, Option<String>)>,
     columns: Columns,
     fields: BTreeMap<&'a str, BTreeMap<&'a str, Column<'a>>>,
 }
 
-/// The data that all events have (number, time, kind, causes, node, thread), stored as one array per field with an
-/// element for each event.
+/// The data that all events have, stored as one array per field with an element for each event.
 #[derive(Default, Serialize)]
 struct Columns {
     number: Vec<u64>,
@@ -158,6 +83,10 @@ struct Columns {
     causes: Vec<Causes>,
     node: Vec<Option<u32>>,
     thread: Vec<Option<usize>>,
+    /// The event's description. The page describes messages itself, from their fields.
+    words: Vec<Option<usize>>,
+    /// 1 for an event that the page only replays, and otherwise 0.
+    hidden: Vec<u8>,
 }
 
 #[derive(Serialize)]
@@ -174,138 +103,114 @@ enum Causes {
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Column<'a> {
-    Texts { texts: Vec<Option<usize>> },
-    Lists { lists: Vec<Option<Vec<usize>>> },
+    Texts {
+        texts: Vec<Option<usize>>,
+    },
+    Lists {
+        lists: Vec<Option<Vec<usize>>>,
+    },
+    /// Lists of numbers, as pairs of a first number and a count. Within such a run, the numbers increase by `step`.
+    Runs {
+        step: u64,
+        runs: Vec<Option<Vec<u64>>>,
+    },
     Values(Vec<Option<&'a Value>>),
 }
 
-/// The page's string table, which stores each distinct string once, so that events can refer to it by its index.
+/// Stores each distinct string and digest once, so that events can refer to it by its index.
 #[derive(Default)]
-struct Strings<'a> {
-    all: Vec<&'a str>,
-    places: HashMap<&'a str, usize>,
+struct Tables {
+    strings: Vec<String>,
+    string_places: HashMap<String, usize>,
+    digests: Vec<u64>,
+    digest_places: HashMap<u64, u64>,
 }
 
-impl<'a> Strings<'a> {
-    fn place(&mut self, text: &'a str) -> usize {
-        *self.places.entry(text).or_insert_with(|| {
-            self.all.push(text);
-            self.all.len() - 1
+impl Tables {
+    fn string(&mut self, text: &str) -> usize {
+        if let Some(place) = self.string_places.get(text) {
+            return *place;
+        }
+        self.string_places.insert(text.to_owned(), self.strings.len());
+        self.strings.push(text.to_owned());
+        self.strings.len() - 1
+    }
+
+    fn digest(&mut self, digest: u64) -> u64 {
+        *self.digest_places.entry(digest).or_insert_with(|| {
+            self.digests.push(digest);
+            self.digests.len() as u64 - 1
         })
     }
 }
 
-pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Result<Packed<'a>> {
+pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record, words: Words) -> io::Result<Packed<'a>> {
     let mut header = serde_json::to_value(header)?;
     if let Some(header) = header.as_object_mut() {
         header.remove("threads"); // The `thread` column holds each event's thread name instead.
     }
-    let mut strings = Strings::default();
+    let chosen = choose(&mut header, record);
+    let mut tables = Tables::default();
     let mut columns = Columns::default();
     let (mut number, mut at) = (0, 0);
-    let of_story = ["steps", "facts"].into_iter().filter_map(|name| header["story"][name].as_array()).flatten();
-    let named: Vec<u64> =
-        of_story.chain([&header["story"]["neighbour"]]).filter_map(|step| step["event"].as_u64()).collect();
-    let is_wanted = |event: &&Event| is_shown(event) || named.contains(&event.number);
-    let mut shown: Vec<&Event> = record.events.iter().filter(is_wanted).collect();
-    if let Some(first) = first_whole(&shown, EVENTS_MAX) {
-        header["whole_from_us"] = (first.at.as_micros() as u64).into();
-        // The `state` events of all servers are consecutive, and the state is complete only after the last of them.
-        let states = shown.iter().skip_while(|event| event.number < first.number);
-        let last = states.take_while(|event| event.kind == "state").last().unwrap_or(&first);
-        header["whole_from"] = last.number.into();
-        let outside = outside_groups(record, &header, &shown);
-        let outside = &outside[outside.len().saturating_sub(EVENTS_MAX)..];
-        let is_kept = |event: &Event| {
-            ALWAYS_SHOWN.contains(&event.kind)
-                || named.contains(&event.number)
-                || is_of_lab(event)
-                || outside.binary_search(&event.number).is_ok()
-        };
-        shown.retain(|event| event.number >= first.number || is_kept(event));
-    }
-    for event in &shown {
+    for &Chosen { event, is_hidden } in &chosen {
         let now = event.at.as_micros() as u64;
-        let causes: Vec<u64> = causes(record, event).map(|cause| event.number - cause.number).collect();
+        let causes = causes(record, event).filter(|_| !is_hidden);
+        let causes: Vec<u64> = causes.map(|cause| event.number - cause.number).collect();
+        let has_words = !is_hidden && (is_of_lab(event) || !matches!(event.kind, "send" | "deliver"));
         columns.number.push(event.number - number);
         columns.at.push(now - at);
-        columns.kind.push(strings.place(event.kind));
+        columns.kind.push(tables.string(event.kind));
         columns.causes.push(match causes[..] {
             [] => Causes::One(0),
             [cause] => Causes::One(cause),
             _ => Causes::Several(causes),
         });
         columns.node.push(event.node.map(|node| node.0));
-        columns.thread.push(record.threads.get(event.thread as usize).map(|thread| strings.place(&thread.name)));
+        columns.thread.push(record.threads.get(event.thread as usize).map(|thread| tables.string(&thread.name)));
+        columns.words.push(has_words.then(|| tables.string(&words(record, event))));
+        columns.hidden.push(is_hidden.into());
         (number, at) = (event.number, now);
     }
-    let mut kinds: BTreeMap<&str, Vec<&Event>> = BTreeMap::new();
-    shown.iter().for_each(|event| kinds.entry(event.kind).or_default().push(event));
-    let fields = kinds.into_iter().map(|(kind, events)| (kind, table(record, &events, &mut strings))).collect();
-    Ok(Packed { header, strings: strings.all, columns, fields })
-}
-
-/// Returns the first event of the final part of a long run, which the page shows in full; earlier events are thinned
-/// out. Returns `None` if `shown` has at most `events_max` events. It prefers a point at which all servers' states were
-/// recorded.
-fn first_whole<'a>(shown: &[&'a Event], events_max: usize) -> Option<&'a Event> {
-    let wanted = shown.len().checked_sub(events_max).filter(|wanted| *wanted > 0)?;
-    let is_first = |at: usize| shown[at].kind == "state" && shown[at - 1].kind != "state";
-    let first = (wanted..shown.len()).find(|at| is_first(*at)).unwrap_or(wanted);
-    Some(shown[first])
-}
-
-/// Returns the numbers of the events that the page draws while all named groups are collapsed: client calls, and the
-/// messages that enter or leave a group. The list is empty for a run without named groups.
-fn outside_groups(record: &Record, header: &serde_json::Value, shown: &[&Event]) -> Vec<u64> {
-    if !header["groups"].as_array().is_some_and(|groups| groups.iter().any(|group| group["name"].is_string())) {
-        return Vec::new();
-    }
-    // A server is called `GROUP/S0`, or `S0` in the group without a name.
-    let group_of = |event: &Event, end| {
-        let name = record.nodes.get(event.number_of(end)? as usize)?;
-        name.rsplit_once('S').map(|(group, _)| group)
-    };
-    let is_outside = |event: &&&Event| match event.kind {
-        "send" | "deliver" | "loss" | "duplicate" | "no_reply" => group_of(event, "from") != group_of(event, "to"),
-        kind => matches!(kind, "invoke" | "result"),
-    };
-    shown.iter().filter(is_outside).map(|event| event.number).collect()
-}
-
-/// Returns the earlier events that the page shows as the causes of `event`. A cause of a kind that the page omits is
-/// replaced by the nearest shown event in its own chain of causes. That chain ends at a timer, because what a thread
-/// did before it slept does not count as a cause.
-fn causes<'a>(record: &'a Record, event: &'a Event) -> impl Iterator<Item = &'a Event> {
-    let shown = |cause: &u64| {
-        let mut cause = record.event(*cause)?;
-        while !is_shown(cause) {
-            cause = record.event(*cause.causes.last().filter(|_| cause.kind != "timer")?)?;
-        }
-        Some(cause)
-    };
-    event.causes.iter().filter_map(shown)
+    let mut kinds: BTreeMap<&str, Vec<Chosen<'_>>> = BTreeMap::new();
+    chosen.iter().for_each(|chosen| kinds.entry(chosen.event.kind).or_default().push(*chosen));
+    let fields = kinds.into_iter().map(|(kind, events)| (kind, table(record, &events, &mut tables))).collect();
+    let mut commands = commands(record);
+    let digests = tables.digests.iter().map(|digest| (*digest, commands.remove(digest))).collect();
+    Ok(Packed { header, strings: tables.strings, digests, columns, fields })
 }
 
 /// Converts `events`, which are all of one kind, to a table with one array of values for each field name. String values
-/// are replaced by their indexes in `strings`.
-fn table<'a>(record: &'a Record, events: &[&'a Event], strings: &mut Strings<'a>) -> BTreeMap<&'a str, Column<'a>> {
+/// are replaced by their indexes in `tables`.
+fn table<'a>(record: &'a Record, events: &[Chosen<'a>], tables: &mut Tables) -> BTreeMap<&'a str, Column<'a>> {
     let mut table: BTreeMap<&str, Vec<Option<&Value>>> = BTreeMap::new();
-    for (row, event) in events.iter().enumerate() {
+    for (row, &Chosen { event, is_hidden }) in events.iter().enumerate() {
         // For a `deliver` event, store only the fields that differ from those of its `send` event.
         let sent = causes(record, event).next().filter(|cause| event.kind == "deliver" && cause.kind == "send");
         for (name, value) in &event.fields {
             let is_known = sent.is_some_and(|sent| sent.field(name) == Some(value));
             let Some(name) = name_on_page(event, name) else { continue };
-            if !is_known && *value != Value::Nothing {
+            let is_unused = is_hidden && matches!(name, "labels" | "joins" | "before");
+            if !is_known && !is_unused && *value != Value::Nothing {
                 table.entry(name).or_insert_with(|| vec![None; events.len()])[row] = Some(value);
             }
         }
     }
-    table.into_iter().map(|(name, values)| (name, column(values, strings))).collect()
+    table.into_iter().map(|(name, values)| (name, column(name, values, tables))).collect()
 }
 
-fn column<'a>(values: Vec<Option<&'a Value>>, strings: &mut Strings<'a>) -> Column<'a> {
+fn column<'a>(name: &str, values: Vec<Option<&'a Value>>, tables: &mut Tables) -> Column<'a> {
+    let numbers = |value: &'a Value| if let Value::Numbers(numbers) = value { Some(numbers) } else { None };
+    if matches!(name, "terms" | "digests") && values.iter().flatten().all(|value| numbers(value).is_some()) {
+        // Successive entries mostly have the same term, and successive places in the table of digests.
+        let step = u64::from(name == "digests");
+        let mut encode = |list: &Vec<u64>| match name {
+            "digests" => runs(&Vec::from_iter(list.iter().map(|digest| tables.digest(*digest))), step),
+            _ => runs(list, step),
+        };
+        let runs = values.into_iter().map(|value| value.and_then(numbers).map(&mut encode)).collect();
+        return Column::Runs { step, runs };
+    }
     let text = |value: &'a Value| match value {
         Value::Text(text) => Some(&**text),
         Value::Shared(text) => Some(&**text),
@@ -316,7 +221,7 @@ fn column<'a>(values: Vec<Option<&'a Value>>, strings: &mut Strings<'a>) -> Colu
         _ => None,
     };
     if values.iter().flatten().all(|value| list(value).is_some()) {
-        let mut places = |list: Vec<&'a str>| list.into_iter().map(|text| strings.place(text)).collect();
+        let mut places = |list: Vec<&'a str>| list.into_iter().map(|text| tables.string(text)).collect();
         return Column::Lists {
             lists: values.into_iter().map(|value| value.and_then(list).map(&mut places)).collect(),
         };
@@ -325,8 +230,13 @@ fn column<'a>(values: Vec<Option<&'a Value>>, strings: &mut Strings<'a>) -> Colu
         return Column::Values(values);
     }
     Column::Texts {
-        texts: values.into_iter().map(|value| value.and_then(text).map(|text| strings.place(text))).collect(),
+        texts: values.into_iter().map(|value| value.and_then(text).map(|text| tables.string(text))).collect(),
     }
+}
+
+/// Returns the first number and the length of each run in which the numbers increase by `step`.
+fn runs(numbers: &[u64], step: u64) -> Vec<u64> {
+    numbers.chunk_by(|one, next| one + step == *next).flat_map(|run| [run[0], run.len() as u64]).collect()
 }
 
 #[cfg(test)]
@@ -336,48 +246,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_run_is_whole_from_a_recorded_state_on() {
-        let event = |number: u64, kind: &'static str| Event {
-            number,
-            at: Duration::from_micros(number),
-            node: None,
-            thread: 0,
-            kind,
-            causes: Vec::new(),
-            fields: Vec::new(),
-        };
-        let of = |length: u64| -> Vec<Event> {
-            let kind = |number: u64| ["role", "state", "state", "send", "append"][(number % 5) as usize];
-            (1..=length).map(|number| event(number, kind(number))).collect()
-        };
-        let events = of(20);
-        let shown: Vec<&Event> = events.iter().collect();
-        assert_eq!(first_whole(&shown, 20), None);
-        assert_eq!(first_whole(&shown, 12).map(|event| event.number), Some(11), "the first state after event 8");
-
-        let record = Record { events: of(EVENTS_MAX as u64 * 2), ..Record::default() };
-        let header = serde_json::json!({"story": {"steps": [{"event": 3}]}});
-        let packed = pack(&header, &record).expect("it can be written");
-        assert_eq!(packed.columns.number[..4], [3, 2, 5, 5], "a step, and the roles");
-        assert!(packed.columns.number.len() > EVENTS_MAX && packed.header["whole_from_us"].as_u64() > Some(0));
-    }
-
-    #[test]
-    fn a_long_run_keeps_the_early_events_outside_its_named_groups() {
-        let event = |number: u64| {
-            let (kind, fields) = match number {
-                2 => ("send", vec![("from", 2_u64.into()), ("to", 0_u64.into())]),
-                4 => ("ballot", vec![("narration", "g1/S0 answers".into())]),
-                5 => ("invoke", Vec::new()),
-                _ => ("send", vec![("from", 0_u64.into()), ("to", 1_u64.into())]),
-            };
-            Event { number, at: Duration::ZERO, node: None, thread: 0, kind, causes: Vec::new(), fields }
-        };
-        let (events, nodes) = ((1..=EVENTS_MAX as u64 + 9).map(event).collect(), ["g1/S0", "g1/S1", "C0"]);
-        let record = Record { events, nodes: nodes.map(str::to_owned).into(), ..Record::default() };
-        let gaps = |header| pack(&header, &record).expect("it can be written").columns.number;
-        assert_eq!(gaps(serde_json::json!({"groups": [{"name": "g1"}]}))[..4], [2, 2, 1, 5]);
-        assert_eq!(gaps(serde_json::json!({}))[..2], [4, 6]);
+    fn lists_of_terms_and_digests_become_runs() {
+        assert_eq!(runs(&[1, 1, 1, 4, 4], 0), [1, 3, 4, 2]);
+        assert_eq!(runs(&[0, 1, 2, 1, 3, 4], 1), [0, 3, 1, 1, 3, 2]);
     }
 
     #[test]
@@ -398,7 +269,8 @@ mod tests {
             event(4, "sync", vec![("place", "disk.rs".into())]),
         ];
         let record = Record { events, ..Record::default() };
-        let packed = serde_json::to_value(pack(&serde_json::json!({}), &record).unwrap()).unwrap();
+        let packed =
+            serde_json::to_value(pack(&serde_json::json!({}), &record, |_, _| String::new()).unwrap()).unwrap();
         assert_eq!(packed["columns"]["number"], serde_json::json!([1, 2, 1]));
         assert_eq!(packed["columns"]["causes"], serde_json::json!([0, 2, 1]));
         assert_eq!(packed["fields"]["ballot"], serde_json::json!({"own_number": [7], "place": [3]}));

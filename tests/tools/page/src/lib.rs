@@ -8,40 +8,50 @@
 //!
 //! | File | Purpose |
 //! |---|---|
-//! | `event_packing.rs` | Packs the run's events into columns |
+//! | `event_choice.rs`, `event_packing.rs` | Choose the events that the page contains, and pack them into columns |
+//! | `commands.rs` | Finds the command of each log entry |
 //! | `scripts/data.js` | Unpacks the events |
 //! | `scripts/fold.js` | Computes every server's state after any given event |
 //! | `scripts/marks.js`, `axis.js`, `draw.js` | Select the diagram's elements, position them and render the SVG |
 //! | `scripts/columns.js`, `groups.js`, `parties.js` | Build the columns, contents and headers for named groups |
 //! | `scripts/lab_hooks.js` | Defines the extension points for lab scripts |
 //! | `scripts/calls.js`, `followed_call.js` | Trace a client call, its attempts and the related lab events |
-//! | `scripts/arrow_labels.js` | Chooses the arrows that have room for a label |
-//! | `scripts/about.js`, `call_life.js` | Describe a message or a mark in the diagram, and the RPC of a message |
+//! | `scripts/label_places.js` | Places the labels of arrows so that none overlap |
+//! | `scripts/about.js`, `event_words.js` | Describe a message or an event |
+//! | `scripts/log_scale.js`, `logs.js` | Compare the servers' logs, and draw them on one scale |
 //! | `scripts/states.js`, `story.js`, `locks.js`, `overview.js`, `events.js` | Render the panels around the diagram |
-//! | `scripts/source.js` | Shows the student's source lines |
+//! | `scripts/inspector.js`, `*_sections.js` | Explain the selection, in one panel with a list of sections |
+//! | `scripts/causes.js` | Finds an event's causes and effects |
 //! | `scripts/what_if.js` | Generates a file that drops, delays or restores a message |
 //! | `scripts/tracks.js`, `timers.js`, `flights.js` | Track nodes, links, election timers and messages for the player |
 //! | `scripts/pace.js`, `seats.js` | Decide when the player shows each event and where it draws each node |
-//! | `scripts/scene.js`, `stage.js`, `roster.js` | Compute a player frame, and render its SVG and the servers' logs |
+//! | `scripts/scene.js`, `stage.js`, `roster.js` | Compute a player frame, and render its SVG and the list of servers |
 //! | `scripts/player.js` | Controls playing, pausing, speed and stopping points |
-//! | `scripts/address.js` | Stores the current view in the URL |
+//! | `scripts/address.js` | Stores the selection and the view in the URL and the browser's history |
 //! | `scripts/main.js` | Connects the other scripts, and handles keyboard and mouse input |
 //!
 //! Boundary: this crate only displays a run's record and story. It does not decide whether the run passed.
 
+mod commands;
+mod event_choice;
 mod event_packing;
 
 use std::io::{self, Write};
 
-use labsim::record::Record;
+use labsim::record::{Event, Record};
 use serde::Serialize;
 
 use self::event_packing::pack;
 
 const FRAME: &str = include_str!("page.html");
-const STYLE: &str = concat!(include_str!("page.css"), include_str!("player.css"));
+const STYLE: &str = concat!(
+    include_str!("page.css"),
+    include_str!("logs.css"),
+    include_str!("inspector.css"),
+    include_str!("player.css")
+);
 /// The page's JavaScript sources, in dependency order.
-const SCRIPTS: [&str; 32] = [
+const SCRIPTS: &[&str] = &[
     include_str!("scripts/data.js"),
     include_str!("scripts/fold.js"),
     include_str!("scripts/marks.js"),
@@ -51,15 +61,21 @@ const SCRIPTS: [&str; 32] = [
     include_str!("scripts/groups.js"),
     include_str!("scripts/axis.js"),
     include_str!("scripts/about.js"),
-    include_str!("scripts/arrow_labels.js"),
+    include_str!("scripts/label_places.js"),
     include_str!("scripts/draw.js"),
-    include_str!("scripts/call_life.js"),
+    include_str!("scripts/log_scale.js"),
+    include_str!("scripts/logs.js"),
     include_str!("scripts/locks.js"),
     include_str!("scripts/states.js"),
     include_str!("scripts/parties.js"),
     include_str!("scripts/story.js"),
     include_str!("scripts/followed_call.js"),
-    include_str!("scripts/source.js"),
+    include_str!("scripts/event_words.js"),
+    include_str!("scripts/causes.js"),
+    include_str!("scripts/event_sections.js"),
+    include_str!("scripts/message_sections.js"),
+    include_str!("scripts/state_sections.js"),
+    include_str!("scripts/inspector.js"),
     include_str!("scripts/overview.js"),
     include_str!("scripts/events.js"),
     include_str!("scripts/what_if.js"),
@@ -76,6 +92,9 @@ const SCRIPTS: [&str; 32] = [
     include_str!("scripts/main.js"),
 ];
 
+/// Describes an event of a record, without its time, node and thread.
+pub type Words = fn(&Record, &Event) -> String;
+
 /// Writes the HTML page that shows a recorded run. `header` must have a `story` field, with the lines that led to the
 /// failure. If the run is of a cluster, the events in `record` must first have gone through `story::labelled`, which
 /// adds fields that the page needs. `lab_scripts` has the JavaScript of each lab that extends the page.
@@ -83,9 +102,15 @@ const SCRIPTS: [&str; 32] = [
 /// # Errors
 ///
 /// If writing to `to` fails.
-pub fn write(header: &impl Serialize, record: &Record, lab_scripts: &[&str], to: &mut dyn Write) -> io::Result<()> {
+pub fn write(
+    header: &impl Serialize,
+    record: &Record,
+    words: Words,
+    lab_scripts: &[&str],
+    to: &mut dyn Write,
+) -> io::Result<()> {
     // Escape `<`, the only character that can begin markup inside a script. In JSON, it occurs only within strings.
-    let run = serde_json::to_string(&pack(header, record)?)?.replace('<', "\\u003c");
+    let run = serde_json::to_string(&pack(header, record, words)?)?.replace('<', "\\u003c");
     let script = format!("\"use strict\";\n{}", SCRIPTS.concat());
     let labs: String = lab_scripts.iter().map(|script| script_element(script)).collect();
     let mut rest = FRAME;
@@ -119,7 +144,8 @@ mod tests {
 
     fn page_with(lab_scripts: &[&str]) -> String {
         let mut page = Vec::new();
-        write(&serde_json::json!({}), &Record::default(), lab_scripts, &mut page).expect("memory takes it");
+        write(&serde_json::json!({}), &Record::default(), |_, _| String::new(), lab_scripts, &mut page)
+            .expect("memory takes it");
         String::from_utf8(page).expect("a page is text")
     }
 

@@ -44,6 +44,7 @@ mod other_labs;
 mod other_systems;
 mod own_tests;
 mod packages;
+mod page_moments;
 mod pasted_commands;
 mod piled_up_calls;
 mod program_table;

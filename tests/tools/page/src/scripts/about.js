@@ -21,32 +21,27 @@ const fateOf = ({ sent, arrived }, arrival) => {
   return [arrival !== arrived[0] && "a copy", took >= SLOW && `waited ${Math.round(took / 1000)} ms`, arrival.overtaken && "overtaken"].filter(Boolean).join(", ");
 };
 
-const aboutMessage = (run, message) => {
-  const { sent, arrived, losses } = message;
-  const contents = [
-    sent.term !== undefined && `term ${sent.term}`,
-    sent.terms?.length > 0 && `entries ${span(sent.prev + 1, sent.terms.length)}`,
-    sent.prev !== undefined && `prev ${sent.prev} of term ${sent.prev_term}, commit ${sent.leader_commit}`,
-    sent.last !== undefined && `last entry ${sent.last} of term ${sent.last_term}`,
-    (sent.success ?? sent.granted) !== undefined && sayingOf(sent),
-    sent.says,
-  ];
-  const arrives = (event, at) => `${at > 0 ? "a copy " : ""}arrives after ${((event.at - sent.at) / 1000).toFixed(1)} ms${event.overtaken ? ", overtaken by a later message" : ""}`;
-  const fates = [...arrived.map(arrives), ...losses.map((loss) => `lost: ${reasonOf(loss)}`)];
-  const what = [`${sent.method} ${sent.leg}`, ...contents.filter(Boolean)].join(", ");
-  return `${nameOf(run, sent.from)} to ${nameOf(run, sent.to)}: ${what}; ${fates.join("; ") || "still in flight when the run ended"}`;
+const contentsOf = (sent) => [
+  sent.term !== undefined && `term ${sent.term}`,
+  sent.terms?.length > 0 && `entries ${span(sent.prev + 1, sent.terms.length)}`,
+  sent.prev !== undefined && `prev ${sent.prev} of term ${sent.prev_term}, commit ${sent.leader_commit}`,
+  sent.last !== undefined && `last entry ${sent.last} of term ${sent.last_term}`,
+  (sent.success ?? sent.granted) !== undefined && sayingOf(sent),
+  sent.says,
+].filter(Boolean);
+
+// The words for each arrival and each loss of a message, in that order.
+const fatesOf = (run, { sent, arrived, losses }) => {
+  const arrives = (event, at) => `${at > 0 ? "a copy " : ""}arrives after ${((event.at - sent.at) / 1000).toFixed(event.at - sent.at < 100 ? 3 : 1)} ms${event.overtaken ? ", overtaken by a later message" : ""}`;
+  const fates = [...arrived.map(arrives), ...losses.map((loss) => `${loss.leg === sent.leg ? "lost" : "not answered"}: ${reasonOf(loss)}`)];
+  const isKnown = sent.number >= Math.max(run.header.whole_from ?? 0, run.partialUntil);
+  return fates.length > 0 ? fates : [isKnown ? "still in flight when the run ended" : "not on this page"];
 };
 
-const aboutMark = (run, { event, changes, labels }) => {
-  const commands = (changes.find((change) => change.kind === "append")?.digests ?? []).slice(0, 3).map(run.commandOf).filter(Boolean);
-  return [
-    event.narration ?? labels[0],
-    labOf(run).about?.(event),
-    event.sentence,
-    commands.length > 0 && `commands: ${commands.join(", ")}`,
-    event.answered_by !== undefined && `answered by ${nameOf(run, event.answered_by)}${event.entry === undefined ? "" : `, as entry ${event.entry}`}`,
-    event.thread && `thread ${event.thread}`,
-  ].filter(Boolean).join("; ");
+const aboutMessage = (run, message) => {
+  const { sent } = message;
+  const what = [`${sent.method} ${sent.leg}`, ...contentsOf(sent)].join(", ");
+  return `${nameOf(run, sent.from)} to ${nameOf(run, sent.to)}: ${what}; ${fatesOf(run, message).join("; ")}`;
 };
 
 // The message that an event sends, delivers, loses or duplicates.
@@ -55,25 +50,27 @@ const messageAt = (run, messages, event) => {
   return messages.find(({ sent, arrived, losses }) => sent === original || arrived.includes(event) || losses.includes(event));
 };
 
+const linkChangesOf = once((run) => run.events.filter(({ kind }) => ["cut", "heal", "link"].includes(kind)));
+
 // The sides are a partition only if all links between them are cut at the time of the event.
 const aboutSides = (run, sides, event) => {
-  const changes = run.events.filter(({ kind, number }) => (kind === "cut" || kind === "heal") && number <= event.number);
+  const changes = linkChangesOf(run).filter(({ kind, number }) => (kind === "cut" || kind === "heal") && number <= event.number);
   const lastChange = new Map(changes.map(({ kind, from, to }) => [`${from} ${to}`, kind]));
   const isCutOff = (side) => sides.flat().every((to) => side.includes(to) || side.every((from) => lastChange.get(`${from} ${to}`) === "cut"));
   if (!sides.every(isCutOff)) return "some links are cut";
   return `partition: ${sides.map((side) => side.map((node) => nameOf(run, node)).join(" ")).join(" | ")}`;
 };
 
-// One line about an event: its message or mark, and the partition at that time.
-const aboutEvent = (run, drawn, event) => {
-  const message = messageAt(run, drawn.messages, event);
-  const mark = [...drawn.marks, ...drawn.notes].find(({ changes }) => changes.includes(event));
-  // The sides of the last partition in each group of servers.
-  const last = new Map(run.events.filter((other) => other.groups && other.number <= event.number).map(({ groups }) => [groupOf(run, groups[0]?.[0])?.first, groups]));
-  const parts = [...last.values()].filter((sides) => sides.length > 1).map((sides) => aboutSides(run, sides, event));
-  const call = callAt(run, event);
-  const ofCall = call && `${titleOf(run, call)}${call.isNotable ? `, ${labOf(run).notableCalls.words}` : ""}`;
-  return [message ? aboutMessage(run, message) : mark ? aboutMark(run, mark) : ofCall, ...parts].filter(Boolean).join(" \u00b7 ");
+// The words for the last partition in each group of servers, at the time of an event.
+const partitionsAt = (run, event) => {
+  const last = new Map(linkChangesOf(run).filter((other) => other.groups && other.number <= event.number).map(({ groups }) => [groupOf(run, groups[0]?.[0])?.first, groups]));
+  return [...last.values()].filter((sides) => sides.length > 1).map((sides) => aboutSides(run, sides, event));
+};
+
+// One line about the event under the pointer.
+const aboutEvent = (run, event) => {
+  const message = messageOf(run, event);
+  return message ? aboutMessage(run, message) : [markWords(run, event), labOf(run).about?.(event), event.sentence].filter(Boolean).join("; ");
 };
 
 const CHAIN_MAX = 6;

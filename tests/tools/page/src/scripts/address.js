@@ -1,12 +1,15 @@
-// The view in the address, behind `#`: the chosen step or event, and each setting that is not the usual one. A run with
-// named groups also has the open parties there, and the call that is followed. The player adds its settings, and
-// `after`: how far it is on the way from the chosen event to the next.
+// The view in the address, behind `#`: the chosen step or event, the chosen log entry, and each setting that is not the
+// usual one. Each new selection is a new entry in the browser's history. A run with named groups also has the open
+// parties there, and the call that is followed. The player adds its settings, and `after`: how far it is on the way
+// from the chosen event to the next.
 
 const ZOOMS = [1, 2, 4];
 const SWITCHES = ["notes", "heartbeats", "wide", "play"];
 
 // A history has no servers, and a file that cannot be read has no events.
 const canPlay = (run) => run.columns > 0 && run.events.length > 0;
+
+const entryIndexOf = (text) => (/^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined);
 
 const readAddress = (run) => {
   const given = new URLSearchParams(location.hash.slice(1));
@@ -22,24 +25,33 @@ const readAddress = (run) => {
     view.open = partiesOf(run).filter(({ name, canClose }) => canClose && open.includes(name)).map(({ name }) => name);
     view.call = clientCallsOf(run).has(number("call")) ? number("call") : undefined;
   }
-  return { step: number("step") - 1, event: number("event"), after, view, playback, namesOpen: given.has("open") };
+  return { step: number("step") - 1, event: number("event"), entry: entryIndexOf(given.get("entry")), after, view, playback, namesOpen: given.has("open") };
 };
 
 // WebKit throws after 100 changes of the address in 10 seconds. The latest address is then retried until it is accepted.
 const ADDRESS_RETRY_MS = 1000;
 let addressRetry;
-const replaceAddress = (address) => {
+const setAddress = (address, isNew) => {
   clearTimeout(addressRetry);
   try {
-    history.replaceState(null, "", address);
+    history[isNew ? "pushState" : "replaceState"](null, "", address);
   } catch {
-    addressRetry = setTimeout(() => replaceAddress(address), ADDRESS_RETRY_MS);
+    addressRetry = setTimeout(() => setAddress(address, isNew), ADDRESS_RETRY_MS);
   }
 };
 
-const writeAddress = ({ step, event, after }, view, { speed, nonstop }) => {
-  const parts = [step >= 0 ? `step=${step + 1}` : `event=${event}`, view.zoom > 1 && `zoom=${view.zoom}`, ...SWITCHES.filter((name) => view[name])];
-  parts.push(after !== undefined && `after=${after}`, speed !== 1 && `speed=${speed}`, nonstop && "nonstop");
+// The part of the address that names the selection.
+const selectionAddress = (chosen) => [chosen.step >= 0 ? `step=${chosen.step + 1}` : `event=${chosen.event}`, chosen.entry && `entry=${chosen.entry}`].filter(Boolean).join("&");
+
+const addressOf = (chosen, view, { speed, nonstop }) => {
+  const parts = [selectionAddress(chosen), view.zoom > 1 && `zoom=${view.zoom}`, ...SWITCHES.filter((name) => view[name])];
+  parts.push(chosen.after !== undefined && `after=${chosen.after}`, speed !== 1 && `speed=${speed}`, nonstop && "nonstop");
   if (view.open) parts.push(...(view.open.length > 0 ? view.open : [""]).map((name) => `open=${encodeURIComponent(name)}`), view.call && `call=${view.call}`);
-  replaceAddress(`#${parts.filter(Boolean).join("&")}`);
+  return `#${parts.filter(Boolean).join("&")}`;
+};
+
+let writtenSelection;
+const writeAddress = (chosen, view, playback, mayAdd) => {
+  setAddress(addressOf(chosen, view, playback), mayAdd && selectionAddress(chosen) !== writtenSelection);
+  writtenSelection = selectionAddress(chosen);
 };

@@ -33,6 +33,7 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   // The line at which a run that passes parts from this one has its words above it.
   const parting = run.eventOf(run.header.story.neighbour?.event);
   if (parting) row(parting, { above: 30, below: 10 });
+  if (run.eventOf(run.header.whole_from)) row(run.eventOf(run.header.whole_from), { above: 30, below: 10 });
   if (run.events.length > 0) row(run.events.at(-1));
   rows.sort((a, b) => a.event.number - b.event.number);
 

@@ -6,7 +6,7 @@
 const GUTTER = 62;
 
 // The least widths of columns. A picture that needs more room than the window has scrolls sideways.
-const WIDTHS = { closed: 50, server: 112, node: 88, client: 134 };
+const WIDTHS = { closed: 50, server: 112, node: 88, client: 134, plain: 84, lanes: 150 };
 
 // Gives each thing the first lane that is free from its begin to its end. The things are in the order of their begins.
 const packed = (things, spanOf) => {
@@ -70,13 +70,12 @@ const layoutOf = (run, open) => {
 // Where the columns stand in a window of this width. Paper cannot scroll, so there the columns are made to fit.
 const geometryOf = (run, drawn, room, isOnPaper = false) => {
   const start = GUTTER + (labOf(run).chart?.width ?? 0);
-  if (!drawn.columns) {
-    const column = (room - start) / Math.max(1, run.columns + drawn.clients.length);
-    return { width: room, leftOf: (at) => start + at * column, widthOf: () => column };
-  }
-  const needed = drawn.columns.reduce((sum, { least }) => sum + least, 0);
+  const leasts = drawn.columns?.map(({ least }) => least)
+    ?? [...Array(run.columns + drawn.clients.length).fill(WIDTHS.plain), ...(drawn.sharing.length > 0 ? [WIDTHS.lanes] : [])];
+  const needed = leasts.reduce((sum, least) => sum + least, 0);
   const spare = room - start - needed;
-  const widths = drawn.columns.map(({ least }) => (spare >= 0 ? least + spare / drawn.columns.length : isOnPaper ? (least * (room - start)) / needed : least));
+  const shareOf = (least) => (drawn.columns ? 1 / leasts.length : least / needed);
+  const widths = leasts.map((least) => (spare >= 0 ? least + spare * shareOf(least) : isOnPaper ? (least * (room - start)) / needed : least));
   const lefts = widths.reduce((all, width) => [...all, all.at(-1) + width], [start]);
   return { width: spare >= 0 || isOnPaper ? room : start + needed, leftOf: (at) => lefts[at], widthOf: (at) => widths[at] };
 };

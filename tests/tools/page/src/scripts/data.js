@@ -37,14 +37,33 @@ const columnsOf = ({ groups, servers, nodes }, events) => {
   return Math.min(nodes.length, events.some((event) => event.kind === "invoke") ? end : end + PLAIN_CLIENTS_MAX);
 };
 
+// The numbers of a list that is stored as pairs of a first number and a count.
+const fromRuns = (runs, step) => {
+  const numbers = [];
+  for (let at = 0; at < runs.length; at += 2) {
+    for (let offset = 0; offset < runs[at + 1]; offset += 1) numbers.push(runs[at] + offset * step);
+  }
+  return numbers;
+};
+
 const readRun = (packed) => {
-  const { strings, columns, fields } = packed;
+  const { strings, digests, columns, fields } = packed;
   const text = (index) => (index === null ? null : strings[index]);
+  const valueOf = (name, column, row) => {
+    if (column.texts) return text(column.texts[row]);
+    if (column.lists) return column.lists[row]?.map(text) ?? null;
+    if (!column.runs) return column[row];
+    const numbers = column.runs[row] && fromRuns(column.runs[row], column.step);
+    return numbers && name === "digests" ? numbers.map((place) => digests[place][0]) : numbers;
+  };
   // For each kind, the columns of its fields, and how many rows were taken.
   const tables = new Map(Object.entries(fields).map(([kind, table]) => [kind, { row: 0, columns: Object.entries(table) }]));
   const sentFields = Object.keys(fields.send ?? {});
   const events = [];
   const places = new Map();
+  const words = [];
+  // By the place of an event, the changes before it that are only replayed (`event_choice.rs`).
+  const hidden = [];
   let number = 0;
   let at = 0;
   for (let place = 0; place < columns.kind.length; place += 1) {
@@ -62,14 +81,30 @@ const readRun = (packed) => {
       const { row } = table;
       table.row += 1;
       for (const [name, column] of table.columns) {
-        const value = column.texts ? text(column.texts[row]) : column.lists ? (column.lists[row]?.map(text) ?? null) : column[row];
+        const value = valueOf(name, column, row);
         if (value !== null) event[name] = value;
       }
     }
+    if (columns.hidden[place]) {
+      (hidden[events.length] ??= []).push(event);
+      continue;
+    }
     places.set(number, events.length);
     events.push(event);
+    words.push(text(columns.words[place]));
   }
-  const namesCommand = (event) => event.digest !== undefined && event.command !== undefined;
-  const commands = new Map(events.filter(namesCommand).map(({ digest, command }) => [digest, command]));
-  return { header: packed.header, hasNamedGroups: hasNamedGroups(packed.header), columns: columnsOf(packed.header, events), events, commandOf: (digest) => commands.get(digest), eventOf: (wanted) => events[places.get(wanted)], placeOf: (wanted) => places.get(wanted) };
+  const commands = new Map(digests);
+  const { header } = packed;
+  // A full record drops its oldest changes of logs, commit indexes and disks. It has all that follow its first `state` event.
+  const isState = (event) => event.kind === "state";
+  const firstStates = header.dropped > 0 ? [events.find(isState), hidden.flat().find(isState)] : [{ number: 0 }];
+  return {
+    header, events, hasNamedGroups: hasNamedGroups(header), columns: columnsOf(header, events), hasEntries: digests.length > 0,
+    partialUntil: Math.min(...firstStates.map((event) => event?.number ?? Infinity)),
+    commandOf: (digest) => commands.get(digest) ?? undefined,
+    eventOf: (wanted) => events[places.get(wanted)],
+    placeOf: (wanted) => places.get(wanted),
+    wordsOf: (event) => words[places.get(event.number)],
+    hiddenBefore: (place) => hidden[place] ?? [],
+  };
 };

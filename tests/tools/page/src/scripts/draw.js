@@ -101,6 +101,11 @@ const pictureOf = (run, drawn, axis, colour) => {
       add("path", { class: bar.isNotable ? "thin notable" : "thin", d });
       return add("path", { class: "reach", d });
     }
+    if (bar.lane !== undefined) {
+      const d = `M${x + bar.lane} ${from}v${shape.height}`;
+      add("path", { class: "thin", d });
+      return add("path", { class: "reach", d });
+    }
     if (bar.look === "call") return add("rect", { ...shape, class: bar.isNotable ? "call notable" : "call" });
     const fill = bar.look === "down" ? "var(--muted)" : colour(bar.term);
     if (bar.look === "paused") return add("rect", { ...shape, fill: "none", stroke: fill, "stroke-dasharray": "3 2", class: "paused" });
@@ -110,39 +115,46 @@ const pictureOf = (run, drawn, axis, colour) => {
 
   // In a storm, words about each arrival would hide the lines. The first zoom shows all of them.
   const isNotable = ({ sent, arrived }, event) => [sent, ...arrived].some(({ number }) => stepOf.has(number)) || event !== arrived[0] || event.at - sent.at >= SLOW;
-  // Named groups choose their own words.
-  const roomy = drawn.columns ? new Set() : roomyArrowsOf(drawn, axis, (message, event) => isNotable(message, event) && fateOf(message, event) !== "");
 
-  const drawMessage = (add, columnX, message) => {
+  const drawMessage = (add, columnX, message, isChosen) => {
     const { sent, arrived, losses: [lost] } = message;
     const towards = drawn.columnOf(sent.to) > drawn.columnOf(sent.from) ? 1 : -1;
-    const [x, y] = [columnX(drawn.columnOf(sent.from)) + 10 * towards, axis.heightOf(sent)];
+    const endOf = (node, side) => columnX(drawn.columnOf(node)) + (drawn.laneOf(node) ?? 10 * side);
+    const [x, y] = [endOf(sent.from, towards), axis.heightOf(sent)];
+    // Named groups choose their own words.
+    const isWordy = isChosen || axis.stretch > 1.5 || message.hasWords || (!drawn.columns && sent.leg === "request");
+    const operation = !drawn.columns && sent.leg === "request" && operationAt(run, sent);
+    const saying = message.words ?? (operation ? clipped(operationName(run, operation.invoke), 34) : sent.leg === "reply" && !sent.label && sent.says ? clipped(sent.says) : sayingOf(sent));
+    const rankOf = (fate) => (isChosen ? 0 : message.hasWords ? 1 : fate ? 2 : sent.leg === "request" ? 3 : 4);
     const term = sent.term ?? 0;
     const style = `--c:${sent.is_repetition ? "var(--red)" : colour(term)}`;
     const isStep = [sent, ...arrived].some((event) => stepOf.has(event.number));
-    const names = `message${isStep ? " step" : ""}${sent.is_repetition ? " repeated" : ""}${sent.leg === "reply" ? " reply" : ""}${sent.method === "RequestVote" ? " vote" : ""}`;
+    const names = `message${isChosen ? " chosen" : ""}${isStep ? " step" : ""}${sent.is_repetition ? " repeated" : ""}${sent.leg === "reply" ? " reply" : ""}${sent.method === "RequestVote" ? " vote" : ""}`;
     for (const event of arrived) {
-      const [endX, endY] = [columnX(drawn.columnOf(sent.to)) - 10 * towards, axis.heightOf(event)];
+      const [endX, endY] = [endOf(sent.to, -towards), axis.heightOf(event)];
       add("path", { class: names, style, d: `M${x} ${y}L${endX} ${endY}` });
       add("path", { class: "reach", d: `M${x} ${y}L${endX} ${endY}` });
       const slope = Math.atan2(endY - y, endX - x);
       const corner = (turn) => `${endX - 8 * Math.cos(slope + turn)} ${endY - 8 * Math.sin(slope + turn)}`;
       add("path", { class: "arrow", style, d: `M${endX} ${endY}L${corner(0.42)}L${corner(-0.42)}Z` });
-      const fate = axis.stretch > 1.5 || isNotable(message, event) ? fateOf(message, event) : "";
-      const words = [(axis.stretch > 1.5 || roomy.has(event) || message.hasWords || (fate && message.words)) && (message.words ?? sayingOf(event)), fate].filter(Boolean).join(", ");
+      const fate = isChosen || axis.stretch > 1.5 || isNotable(message, event) ? fateOf(message, event) : "";
+      const words = [(isWordy || (fate && message.words)) && saying, fate].filter(Boolean).join(", ");
       // Between two parties, the label is halfway.
       const share = labelShare(message.words ? 1 : Math.abs(drawn.columnOf(sent.to) - drawn.columnOf(sent.from)), endY - y);
-      if (words) add("text", { class: "saying", x: endX + (x - endX) * share, y: endY + (y - endY) * share - 5 }, words);
+      const spotAt = (part) => ({ x: endX + (x - endX) * part, y: endY + (y - endY) * part - 5 });
+      const spots = (rankOf(fate) < 3 ? [share, 0.5, 0.3, 0.7, 0.15, 0.85] : [share]).map(spotAt);
+      if (rankOf(fate) < 2) spots.push(...spots.map((spot) => ({ ...spot, y: spot.y + 19 })));
+      if (words) add(arrowLabel("saying", words, { rank: rankOf(fate), spots }));
     }
     if (arrived.length > 0) return;
     const [endX, endY] = [x + 28 * towards, y + 9];
     add("path", { class: `${names} lost`, d: `M${x} ${y}L${endX} ${endY}` });
     add("path", { class: "reach", d: `M${x} ${y}L${endX + 5 * towards} ${endY}` });
-    const why = axis.stretch > 1.5 && lost?.why;
-    const request = roomy.has(sent) && [`to ${nameOf(run, sent.to)}: ${sayingOf(sent)}`, why].filter(Boolean).join(", ");
-    const words = message.hasWords ? `${message.words}${lost ? ", lost" : ""}` : request;
-    if (words) add("text", { class: `saying ${towards > 0 ? "after" : "before"}`, x: endX + 9 * towards, y: endY + 4 }, words);
-    else if (why) add("text", { class: "saying", x: endX + 30 * towards, y: endY + 4 }, why);
+    const why = (isChosen || axis.stretch > 1.5) && lost?.why;
+    const request = isWordy && sent.leg === "request" && !drawn.columns && `to ${nameOf(run, sent.to)}: ${saying}`;
+    const words = message.hasWords ? `${message.words}${lost ? ", lost" : ""}` : [request, why].filter(Boolean).join(", ");
+    const spots = (rankOf(why) < 2 ? [4, 17, -9] : [4]).map((below) => ({ x: endX + 9 * towards, y: endY + below }));
+    if (words) add(arrowLabel(`saying ${towards > 0 ? "after" : "before"}`, words, { rank: rankOf(why), spots }));
     const cross = `M${endX - 4} ${endY - 4}l8 8m0 -8l-8 8`;
     const tip = `M${endX} ${endY}l${-7 * towards} -6m${7 * towards} 6l${-8 * towards} 2`;
     add("path", { class: "message lost", "stroke-dasharray": "none", d: lost ? cross : tip });
@@ -157,11 +169,11 @@ const pictureOf = (run, drawn, axis, colour) => {
     const names = at === undefined ? "" : `${at === chosen.step ? " now" : ""}${isWrong ? " wrong" : ""}`;
     const isWarning = mark.event.kind === "warning";
     const shape = isWarning ? svg("path", { class: "warning", d: `M${x} ${y - 7}l7 12h-14Z` }) : mark.event.kind === "note" ? diamond(x - 14, y) : mark.term === null
-      ? svg("circle", { class: "mark", cx: x, cy: y, r: 4.5 })
+      ? svg("circle", { class: "mark", cx: x + (mark.lane ?? 0), cy: y, r: mark.lane === undefined ? 4.5 : 3 })
       : svg("rect", { class: "mark stores", style: `--c:${colour(mark.term)}`, x: x - 5, y: y - 5, width: 10, height: 10 });
     if (at === undefined) add(shape);
-    const words = fitting(mark.labels, Math.floor((width - 34) / (names ? 8 : 7.3)));
-    add("text", { x: x + 20, y: y + 4, class: isWarning ? `${names} warning` : mark.isWide ? `${names} across` : names }, words);
+    const words = fitting(mark.labels, Math.floor((width - 34 - (mark.indent ?? 0)) / (names ? 8 : 7.3)));
+    add("text", { x: x + 20 + (mark.indent ?? 0), y: y + 4, class: isWarning ? `${names} warning` : mark.isWide ? `${names} across` : names }, words);
   };
 
   // A failure that lasts has a red line from its begin.
@@ -226,6 +238,8 @@ const pictureOf = (run, drawn, axis, colour) => {
   const draw = (top, { width, leftOf, widthOf }, height, chosen) => {
     const columnX = (at) => leftOf(at) + 18;
     const tools = { hatched, xOf: (node) => columnX(drawn.columnOf(node) ?? 0) };
+    const cursor = run.eventOf(chosen.event);
+    const selected = cursor && messageOf(run, cursor);
     const drawOne = {
       strips: (add, strip) => strip.draw(add, tools),
       signs: (add, sign) => sign.draw(add, tools),
@@ -235,14 +249,15 @@ const pictureOf = (run, drawn, axis, colour) => {
       },
       ticks: (add, tick) => add("text", { class: "quiet", x: 6, y: tick.y + 4 }, tick.words),
       bars: (add, bar) => drawBar(add, columnX(bar.column), widthOf(bar.column), bar),
-      messages: (add, message) => drawMessage(add, columnX, message),
-      beats: (add, beat) => add("text", { class: "quiet", x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 }, fitting(beat.labels, Math.floor((widthOf(beat.column) - 20) / 6.6))),
+      messages: (add, message) => drawMessage(add, columnX, message, message.sent === selected?.sent),
+      beats: (add, beat) => add("text", { class: "quiet", x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 }, fitting([...beat.labels, ...beat.shortLabels], Math.floor(Math.min(widthOf(beat.column) - 20, width - leftOf(beat.column) - 36) / 6.9))),
       notes: (add, note) => add(diamond(columnX(note.column) - 14, axis.heightOf(note.event))),
-      marks: (add, mark) => drawMark(add, columnX(mark.column), mark.isWide ? width - leftOf(mark.column) : widthOf(mark.column), mark, chosen),
+      marks: (add, mark) => drawMark(add, columnX(mark.column), Math.min(mark.isWide ? Infinity : widthOf(mark.column), width - leftOf(mark.column) - 6), mark, chosen),
     };
     const now = `${width} ${chosen.event} ${chosen.step}`;
     const isNew = now !== last;
     last = now;
+    let isChanged = isNew;
     for (const [name, { group, shown }] of layers) {
       if (isNew) {
         group.replaceChildren();
@@ -255,17 +270,22 @@ const pictureOf = (run, drawn, axis, colour) => {
       }
       for (const thing of seen) if (!shown.has(thing)) {
         const element = svg("g", {});
-        const event = name === "beats" ? undefined : (thing.sent ?? thing.event);
+        const event = thing.firstLost ?? thing.sent ?? thing.event;
+        isChanged = true;
         if (event) element.dataset.event = event.number;
         if (thing.about) element.dataset.about = thing.about;
-        if (drawn.followed && (event || thing.about || name === "beats")) element.classList.add(thing.isFollowed ? "followed" : "dimmed");
-        if (traced.has(event?.number)) element.classList.add("cause");
+        if (drawn.followed && (event || thing.about)) element.classList.add(thing.isFollowed ? "followed" : "dimmed");
+        if (name === "messages" && traced.has(event.number)) element.classList.add("cause");
         drawOne[name](adderTo(element), thing);
         shown.set(thing, element);
         group.append(element);
       }
     }
-    if (!isNew) return;
+    if (isNew) drawOverlay(columnX, { width, leftOf, widthOf }, chosen, selected);
+    if (isChanged) placeLabels(target, width);
+  };
+
+  const drawOverlay = (columnX, { width, leftOf, widthOf }, chosen, selected) => {
     pins.replaceChildren();
     const add = adderTo(pins);
     // A line before each group but the first, and before the clients.
@@ -279,6 +299,17 @@ const pictureOf = (run, drawn, axis, colour) => {
         ? [svg("path", { class: "border", d: `M${leftOf(at)} 0V${axis.height}` })] : []),
     ]));
     const cursor = run.eventOf(chosen.event);
+    // The selected message is drawn even if the picture otherwise leaves it out.
+    const ends = selected ? new Set([selected.sent.from, selected.sent.to].map(drawn.columnOf)) : new Set();
+    if (ends.size === 2 && !ends.has(undefined) && !drawn.messages.some(({ sent }) => sent === selected.sent)) {
+      drawMessage(adderTo(add("g", { class: "cause", "data-event": selected.sent.number })), columnX, selected, true);
+    }
+    if (cursor) add("path", { class: "moment", d: `M0 ${axis.heightOf(cursor) - 10}h${width}v20H0Z` });
+    const whole = run.eventOf(run.header.whole_from);
+    if (whole) {
+      add("path", { class: "omission", d: `M0 ${axis.heightOf(whole)}H${width}` });
+      add("text", { class: "quiet", x: GUTTER + 8, y: axis.heightOf(whole) - 7 }, "messages and most changes are omitted above this line");
+    }
     if (cursor) add("path", { class: "cursor", d: `M${GUTTER - 9} ${axis.heightOf(cursor) - 5}l7 5l-7 5Z` });
     if (sinceEvent) add("path", { class: "lasts", d: `M2 ${axis.heightOf(sinceEvent)}V${axis.end}` });
     if (run.header.verdict === "fail" && run.events.length > 0) add("path", { class: "end", d: `M0 ${axis.end}H${width}` });

@@ -1,70 +1,104 @@
-// All events, as lines that can be searched.
+// @ts-check
+// The list of all events, which can be searched. Its rows wrap, so it shows one batch of them at a time.
 
-const ROW = 20;
-const HIDDEN = new Set(["number", "at", "node", "thread", "kind", "causes", "place", "digest", "digests", "finding", "label", "labels", "joins", "sentence", "life", "conclusion", "reason"]);
+const ROWS_MAX = 200;
 
-const nodeOf = (run, event) => {
-  const node = event.target ?? event.server ?? event.node;
-  return node === null ? "-" : nameOf(run, node);
-};
-
-const lineOf = (run, event) => {
-  const value = (it) => (Array.isArray(it) ? `[${it.join(" ")}]` : `${it}`);
-  const fields = Object.entries(event).filter(([name]) => !HIDDEN.has(name));
-  return `${momentOf(run, event.at, 6).padStart(11)} ${nodeOf(run, event).padEnd(4)} ${event.kind.padEnd(9)} ${fields.map(([name, it]) => `${name} ${value(it)}`).join(", ")}${event.thread ? ` (${event.thread})` : ""}`;
-};
-
+/**
+ * Returns the function that opens the list at an event.
+ * @type {(run: PageRun, choose: { event: (number: number) => void }) => (number: number) => void}
+ */
 const eventsOf = (run, choose) => {
-  const dialog = document.getElementById("events");
-  const rows = document.getElementById("rows");
-  const filter = document.getElementById("filter");
-  const [kind, node] = ["kind", "node"].map((id) => document.getElementById(id));
+  const dialog = /** @type {HTMLDialogElement} */ (elementOf("events"));
+  const rows = elementOf("rows");
+  const filter = /** @type {HTMLInputElement} */ (elementOf("filter"));
+  const [kind, node] = ["kind", "node"].map((id) => /** @type {HTMLSelectElement} */ (elementOf(id)));
+  /** @type {RunEvent[]} */
   let found = [];
-  let chosen = null;
+  /** The indexes in `found` of the batch's first row, and of the highlighted row. */
+  let [first, active] = [0, 0];
+  /** @type {HTMLElement[]} */
+  let batch = [];
 
-  const show = () => {
-    const first = Math.max(0, Math.floor(rows.scrollTop / ROW) - 5);
-    const shown = found.slice(first, first + Math.ceil(rows.clientHeight / ROW) + 10);
-    rows.firstElementChild.style.height = `${found.length * ROW}px`;
-    rows.firstElementChild.replaceChildren(...shown.map((event, at) => {
-      const row = html("button", event.number === chosen ? "now" : "", lineOf(run, event));
-      row.style.top = `${(first + at) * ROW}px`;
-      row.addEventListener("click", () => {
-        dialog.close();
-        choose.event(event.number);
-      });
-      return row;
-    }));
-  };
-  const search = () => {
-    const words = filter.value.toLowerCase().split(/\s+/).filter(Boolean);
-    const some = run.events.filter((event) => (!kind.value || event.kind === kind.value) && (!node.value || nodeOf(run, event) === node.value));
-    found = words.length === 0 ? some : some.filter((event) => {
-      const line = lineOf(run, event).toLowerCase();
-      return words.every((word) => line.includes(word));
+  /** @type {(event: RunEvent, at: number) => HTMLElement} */
+  const rowOf = (event, at) => {
+    const words = htmlWith("span", "", eventWords(run, event), event.thread && html("small", "", ` (${event.thread})`));
+    const row = htmlWith("button", "row", html("time", "", momentOf(run, event.at, 6)), html("code", "", event.kind), words);
+    row.tabIndex = -1;
+    row.addEventListener("focus", () => highlight(first + at));
+    row.addEventListener("click", () => {
+      dialog.close();
+      choose.event(event.number);
     });
-    document.getElementById("count").textContent = `${found.length} events`;
-    rows.scrollTop = 0;
-    show();
+    return row;
   };
-  const offer = (select, valueOf) => select.append(...[...new Set(run.events.map(valueOf))].sort().map((value) => new Option(value)));
-  dialog.addEventListener("input", search);
-  filter.addEventListener("keydown", (event) => {
-    if (event.key !== "Enter") return;
-    event.preventDefault();
-    rows.querySelector("button")?.click();
+
+  /** @type {(words: string, at: number) => HTMLElement} */
+  const moreButton = (words, at) => {
+    const button = html("button", "more", words);
+    button.addEventListener("click", () => moveTo(at, true));
+    return button;
+  };
+
+  /** @type {(at: number) => void} */
+  const highlight = (at) => {
+    active = at;
+    batch.forEach((row, own) => {
+      row.classList.toggle("now", first + own === at);
+      row.tabIndex = first + own === at ? 0 : -1;
+    });
+  };
+
+  /** @type {(wanted: number, takesFocus: boolean) => void} */
+  const moveTo = (wanted, takesFocus) => {
+    const at = Math.max(0, Math.min(found.length - 1, wanted));
+    const isNew = !batch[at - first];
+    if (isNew) {
+      first = Math.max(0, at - ROWS_MAX / 2);
+      batch = found.slice(first, first + ROWS_MAX).map(rowOf);
+      const end = first + batch.length;
+      rows.replaceChildren(...(first > 0 ? [moreButton("Earlier events", first - 1)] : []), ...batch, ...(end < found.length ? [moreButton("Later events", end)] : []));
+    }
+    highlight(at);
+    batch[at - first]?.scrollIntoView({ block: isNew ? "center" : "nearest" });
+    if (takesFocus) batch[at - first]?.focus();
+  };
+
+  /** @type {(event: RunEvent) => string} */
+  const textOf = (event) => [momentOf(run, event.at, 6), nodeOf(run, event), event.kind, eventWords(run, event), event.thread, ...fieldsOf(event).flat()].join(" ").toLowerCase();
+  /** @type {string[]} The text of each event that a search has looked at. */
+  const texts = [];
+
+  /** @type {(from: number) => void} Highlights the first match from this event on. */
+  const search = (from) => {
+    const words = filter.value.toLowerCase().split(/\s+/).filter(Boolean);
+    found = run.events.filter((event, place) => (!kind.value || event.kind === kind.value)
+      && (!node.value || nodeOf(run, event) === node.value) && words.every((word) => (texts[place] ??= textOf(event)).includes(word)));
+    setText(elementOf("count"), `${found.length < run.events.length ? `${found.length} of ` : ""}${run.events.length} events`);
+    batch = [];
+    moveTo(1 + lastUpTo(found, from - 1, ({ number }) => number), false);
+  };
+
+  dialog.addEventListener("input", () => search(0));
+  dialog.addEventListener("keydown", (press) => {
+    const isInRows = rows.contains(/** @type {Node} */ (press.target));
+    if (!isInRows && press.target !== filter) return;
+    /** @type {Record<string, number>} */
+    const moves = { ArrowDown: 1, ArrowUp: -1, PageDown: 20, PageUp: -20, ...(isInRows && { Home: -Infinity, End: Infinity }) };
+    if (press.key in moves) moveTo(active + moves[press.key], isInRows);
+    else if (press.key === "Enter" && !isInRows) batch[active - first]?.click();
+    else return;
+    press.preventDefault();
   });
-  rows.addEventListener("scroll", show);
-  return (event) => {
+
+  /** @type {(select: HTMLSelectElement, valueOf: (event: RunEvent) => string) => void} */
+  const offer = (select, valueOf) => select.append(...[...new Set(run.events.map(valueOf))].sort().map((value) => new Option(value)));
+  return (number) => {
     if (kind.length === 1) {
-      offer(kind, (one) => one.kind);
-      offer(node, (one) => nodeOf(run, one));
+      offer(kind, (event) => event.kind);
+      offer(node, (event) => nodeOf(run, event));
     }
     dialog.showModal();
-    search();
-    chosen = event;
-    rows.scrollTop = Math.max(0, found.findIndex((other) => other.number >= event) * ROW - 200);
-    show();
+    search(number);
     filter.focus();
   };
 };

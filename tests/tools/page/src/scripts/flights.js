@@ -43,7 +43,7 @@ const markOvertaken = (flights) => {
  */
 const flightsOf = (run, obstacles) => {
   /** @type {Message[]} */
-  const messages = messagesOf(run, /** @type {any} */ ({ has: () => true }));
+  const messages = allMessagesOf(run);
   const named = new Set(run.header.story.steps.map((/** @type {StoryLine} */ line) => line.event));
   const notable = new Set(sorted(run, named, messages, () => false).messages);
   const copied = new Set(run.events.filter(({ kind }) => kind === "duplicate").map(({ causes }) => causes[0]));

@@ -1,18 +1,33 @@
 // The state of every server after any event. `tests/tools/story/src/events/state_replay.rs` adds up in the same way.
 
+// A log is a stack of `count` entries, of which `top` is the last. States share the entries that they have in common.
 const emptyLife = () => ({
-  term: 0, role: "follower", vote: null, base: [0, 0], entries: [], commit: 0, applied: 0, saved: 0, disk: null, progress: [],
+  term: 0, role: "follower", vote: null, base: [0, 0], top: null, count: 0, commit: 0, applied: 0, saved: 0, disk: null, progress: [],
 });
 
-const lastIndex = (life) => life.base[0] + life.entries.length;
+const lastIndex = (life) => life.base[0] + life.count;
+
+// The terms and digests of the entries after the snapshot.
+const entriesOf = ({ top, count }) => {
+  const entries = Array(count);
+  for (let slot = count - 1, link = top; slot >= 0; slot -= 1, link = link.below) entries[slot] = link.entry;
+  return entries;
+};
+
+// The log after an event has replaced the entries from the index `from` on.
+const editedLog = ({ base, top, count }, { from = 0, terms = [], digests }) => {
+  for (; count > Math.max(0, from - base[0] - 1); count -= 1) top = top.below;
+  for (let at = 0; at < terms.length; at += 1) top = { entry: [terms[at], digests[at]], below: top };
+  return { top, count: count + terms.length };
+};
 
 const progressOf = (event) => (event.peers ?? []).map((peer, at) => [peer, event.next[at], event.matched[at]]);
 
-// All but the log, which `logAt` adds where a state is shown: long ones take time.
 const wholeLife = (event) => {
   const base = [event.base ?? 0, event.base_term ?? 0];
   const life = { ...emptyLife(), term: event.term, role: event.role, vote: event.vote ?? null, base, commit: event.commit, applied: event.applied };
-  life.saved = base[0] + (event.terms ?? []).length;
+  Object.assign(life, editedLog(life, event));
+  life.saved = lastIndex(life);
   life.progress = progressOf(event);
   return life;
 };
@@ -21,7 +36,9 @@ const changesOfLife = {
   term: (life, event) => ({ term: event.term, vote: null }),
   role: (life, event) => ({ role: event.role }),
   vote: (life, event) => ({ vote: event.candidate ?? null }),
-  snapshot: (life, event) => ({ base: [event.index, event.term] }),
+  snapshot: (life, event) => ({ base: [event.index, event.term], count: Math.max(0, Math.min(life.count, lastIndex(life) - event.index)) }),
+  append: editedLog,
+  truncate: editedLog,
   commit: (life, event) => ({ commit: event.index }),
   applied: (life, event) => ({ applied: event.index }),
   saved: (life, event) => ({ saved: event.index, disk: event.term === undefined ? null : [event.term, event.vote ?? null] }),
@@ -35,8 +52,12 @@ const serverOf = (event, servers) => {
 };
 
 class Fold {
-  constructor(servers) {
+  // A server that starts before the event `partialUntil` has only its term, role and vote recorded, up to its next `state` event.
+  constructor(servers, partialUntil = 0) {
+    this.partialUntil = partialUntil;
     this.lives = Array(servers).fill(null);
+    // The last state of each server that is down.
+    this.former = Array(servers).fill(null);
     this.down = Array(servers).fill(false);
     this.paused = Array(servers).fill(false);
     this.cut = new Set();
@@ -45,7 +66,8 @@ class Fold {
   }
 
   copy() {
-    const copy = new Fold(0);
+    const copy = new Fold(0, this.partialUntil);
+    copy.former = this.former.slice();
     copy.lives = this.lives.slice();
     copy.down = this.down.slice();
     copy.paused = this.paused.slice();
@@ -66,60 +88,52 @@ class Fold {
     if (["pause", "resume", "crash"].includes(event.kind)) this.paused[server] = event.kind === "pause";
     if (event.kind === "crash") {
       this.down[server] = true;
+      this.former[server] = life ?? this.former[server];
       this.lives[server] = null;
       this.values[server] = [];
     } else if (event.kind === "values" && event.names) this.values[server] = event.names.map((name, at) => [name, event.values[at]]);
-    else if (event.kind === "restart") this.down[server] = false;
-    else if (event.kind === "boot") {
+    else if (event.kind === "restart") {
+      this.down[server] = false;
+      this.former[server] = null;
+    } else if (event.kind === "boot") {
       const whole = wholeLife(event);
-      this.lives[server] = { ...whole, disk: [whole.term, whole.vote] };
+      this.lives[server] = { ...whole, disk: [whole.term, whole.vote], isPartial: event.number < this.partialUntil };
     } else if (event.kind === "state") {
       if (!this.down[server]) {
         const whole = wholeLife(event);
         this.lives[server] = { ...whole, saved: event.saved ?? life?.saved ?? whole.saved, disk: event.saved_term === undefined ? (life?.disk ?? null) : [event.saved_term, event.saved_vote ?? null] };
       }
-    } else if (life && changesOfLife[event.kind]) this.lives[server] = { ...life, ...changesOfLife[event.kind](life, event) };
+    } else if (life && !event.narration && changesOfLife[event.kind]) this.lives[server] = { ...life, ...changesOfLife[event.kind](life, event) };
   }
 }
 
-// Applies an event of a server to its log, which has the terms and digests of the entries after the index `base`.
-const changeLog = (log, event) => {
-  const isWhole = event.kind === "boot" || event.kind === "state";
-  if (isWhole) Object.assign(log, { base: event.base ?? 0, entries: [] });
-  if (event.kind === "snapshot") {
-    log.entries.splice(0, Math.max(0, event.index - log.base));
-    log.base = event.index;
-  } else if (isWhole || event.kind === "append" || event.kind === "truncate") {
-    log.entries.length = Math.min(log.entries.length, Math.max(0, (event.from ?? 0) - log.base - 1));
-    (event.terms ?? []).forEach((term, at) => log.entries.push([term, event.digests[at]]));
-  }
+// The first and the last place of the critical section around a place, which changes several things at once.
+const sectionAround = (run, place) => {
+  const { at, thread } = run.events[place];
+  const isSame = (other) => other?.at === at && other.thread === thread;
+  let [from, to] = [place, place];
+  while (isSame(run.events[from - 1])) from -= 1;
+  while (isSame(run.events[to + 1])) to += 1;
+  return [from, to];
 };
 
-// The terms and digests of a server's entries right after the event at `place`: since its last whole state.
-const logAt = (run, server, place) => {
-  const about = (event) => serverOf(event, run.columns) === server;
-  const isWhole = (event) => (event.kind === "boot" || event.kind === "state") && about(event);
-  let from = place;
-  while (from > 0 && !isWhole(run.events[from])) from -= 1;
-  const log = { base: run.events[from].base ?? 0, entries: [] };
-  for (const event of run.events.slice(from, place + 1)) if (about(event)) changeLog(log, event);
-  return log.entries;
-};
-
-// A function from the place of an event to the servers right after it.
+// A function from the place of an event to the servers right after it, or right before it.
 const foldRun = (run) => {
   const EVERY = 500;
   const saved = [];
-  const fold = new Fold(run.columns);
-  run.events.forEach((event, place) => {
+  const step = (fold, place, isBefore) => {
+    for (const change of run.hiddenBefore(place)) fold.step(change);
+    if (!isBefore) fold.step(run.events[place]);
+  };
+  const fold = new Fold(run.columns, run.partialUntil);
+  for (let place = 0; place < run.events.length; place += 1) {
     if (place % EVERY === 0) saved.push(fold.copy());
-    fold.step(event);
-  });
-  return (place) => {
+    step(fold, place, false);
+  }
+  return (place, isBefore = false) => {
     const at = Math.floor(place / EVERY);
     const then = (saved[at] ?? new Fold(run.columns)).copy();
-    for (let next = at * EVERY; next <= place; next += 1) then.step(run.events[next]);
-    then.lives = then.lives.map((life, server) => life && { ...life, entries: logAt(run, server, place) });
+    for (let next = Math.max(0, at * EVERY); next <= place; next += 1) step(then, next, isBefore && next === place);
     return then;
   };
 };

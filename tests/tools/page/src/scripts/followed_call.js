@@ -1,8 +1,8 @@
-// The list of the calls that the lab finds notable, and the lines about the call that is followed.
+// The list of the calls that the lab finds notable, and the name of the call that is followed.
 
-// Returns the function that shows a call, or none, and marks the line of the chosen event.
-const callPanelOf = (run, choose, follow) => {
-  const [panel, select, title, lines] = ["calls", "notable", "call-title", "itinerary"].map((id) => document.getElementById(id));
+// Returns the function that shows a call, or none.
+const callPanelOf = (run, follow) => {
+  const [panel, select, title] = ["calls", "notable", "call-title"].map((id) => document.getElementById(id));
   const notable = notableCallsOf(run);
   // The highlights of a run that passed are many, and the steps to a failure matter more than any call.
   if (run.header.verdict === "pass") document.getElementById("facts").before(panel);
@@ -19,25 +19,10 @@ const callPanelOf = (run, choose, follow) => {
   select.addEventListener("change", () => follow(clientCallsOf(run).get(Number(select.value))));
   document.getElementById("unfollow").addEventListener("click", () => follow(undefined));
 
-  let shown;
-  return (call, chosen) => {
+  return (call) => {
     panel.hidden = !call && notable.length === 0;
     title.parentElement.hidden = !call;
     select.value = notable.includes(call) ? call.invoke.number : "";
-    if (call !== shown) {
-      shown = call;
-      title.textContent = call ? titleOf(run, call) : "";
-      lines.replaceChildren(...(call ? itineraryOf(run, call) : []).map(({ event, text, count, isOfLab }) => {
-        const button = html("button", isOfLab ? "of-lab" : "");
-        button.dataset.number = event.number;
-        button.append(html("code", "", momentOf(run, event.at, 3)), html("span", "", count > 1 ? `${text} (${count}\u00a0times)` : text));
-        button.addEventListener("click", () => choose.event(event.number));
-        const item = html("li");
-        item.append(button);
-        return item;
-      }));
-      if (call) title.scrollIntoView({ block: "nearest" });
-    }
-    for (const button of lines.querySelectorAll("button")) button.classList.toggle("now", Number(button.dataset.number) === chosen.event);
+    title.textContent = call ? titleOf(run, call) : "";
   };
 };

@@ -129,6 +129,7 @@ const groupsDrawnOf = (run, view) => {
     beats: counted(run, kept.heartbeats, marks, messages, cuts).map(moved),
     isolated: changes.cuts,
     clients: [],
+    laneOf: () => undefined,
   };
 };
 

@@ -51,7 +51,7 @@
  * @property {Chart} [chart] A chart between the times and the nodes.
  * @property {(event: RunEvent) => string[] | undefined} [labels] The words at the mark of an event with a narration, in
  *   forms from long to short. The page takes the first form that fits.
- * @property {(event: RunEvent) => string | undefined} [about] More words for the line below the picture, about a mark.
+ * @property {(event: RunEvent) => string | undefined} [about] More words about a mark, for the inspector and the pointer.
  * @property {(node: number) => string | undefined} [role] The word after the name of a node, above its column. It does
  *   not apply to Raft's servers, to clients with recorded calls, or to nodes outside of named groups.
  * @property {(group: ServerGroup) => string | undefined} [tint] The CSS colour behind a group's name.
@@ -78,7 +78,7 @@
  * @property {number} to The height of its bottom.
  * @property {(add: typeof svg, tools: ShapeTools) => void} draw `add` makes an SVG element, and adds it to the shape.
  * @property {RunEvent} [event] A click chooses this event.
- * @property {string} [about] The line below the picture while the pointer is on the shape.
+ * @property {string} [about] The text that is shown while the pointer is on the shape.
  * @property {boolean} [isFollowed] While a call is followed, the other shapes with an `event` or an `about` fade.
  *
  * @typedef {object} ShapeTools

@@ -1,5 +1,5 @@
-// Joins the parts: one chosen event, which the story, the picture, the states and the player follow, and which the
-// address names. `page.html` calls `start` after the labs' scripts.
+// Joins the parts: one chosen event, which the story, the picture, the states, the inspector and the player
+// follow, and which the address names. `page.html` calls `start` after the labs' scripts.
 
 const start = () => {
   const run = readRun(JSON.parse(document.getElementById("run").textContent));
@@ -9,17 +9,17 @@ const start = () => {
   const chosen = { event: run.events.at(-1)?.number ?? 0, step: -1 };
   const playback = { speed: 1, nonstop: false };
   // These depend on the settings in `view`.
-  let view, drawn, axis, geometry, picture, drawStates, drawOverview;
+  let view, drawn, axis, geometry, picture, colour, drawStates, drawOverview;
   // The name of the group that is open only because the chosen event lies inside it.
   let revealed;
-  // The event that the reader has reached by following the story. The story explains it, so its call is not shown.
-  let told;
+  // False while the selection comes from the address or from a key that is held down. Back skips those.
+  let isDeliberate = true;
 
   const measure = (width = scroll.clientWidth, isOnPaper = false) => {
     geometry = geometryOf(run, drawn, width, isOnPaper);
-    if (!drawn.columns) return;
+    logs.measure(isOnPaper ? width : undefined);
     document.getElementById("paper").style.minWidth = geometry.width > width ? `${geometry.width}px` : "";
-    showBands(run, drawn, geometry, toggle);
+    if (drawn.columns) showBands(run, drawn, geometry, toggle);
   };
 
   const layOut = (wanted) => {
@@ -29,7 +29,8 @@ const start = () => {
     document.body.classList.toggle("play", view.play);
     for (const name of SWITCHES) document.getElementById(name).ariaPressed = view[name];
     drawn = drawnOf(run, view);
-    const colour = coloursOf(drawn);
+    colour = coloursOf(drawn);
+    logs.setGroups(serverGroupsOf(run).filter(({ name }) => view.play || !drawn.columns?.some(({ party, isClosed }) => isClosed && party.name === name)));
     drawStates = statesOf(run, drawn, stateAt, colour);
     axis = axisOf(run, drawn, scroll.clientHeight, view.zoom);
     picture = pictureOf(run, drawn, axis, colour);
@@ -57,16 +58,18 @@ const start = () => {
     });
   };
 
-  // The states at an event and the line about it; and its causes, unless it is a step, which the story explains.
+  const stateAfter = (number) => stateAt(sectionAround(run, run.placeOf(number))[1]);
+  const drawServers = (number) => {
+    drawStates(run.placeOf(number), geometry);
+    logs.draw(stateAfter(number), { colour, facts: run.header.story.facts ?? [], entry: chosen.entry });
+  };
+
+  // The states at an event; and its causes, unless it is a step, which the story explains.
   const show = (number, withCauses = chosen.step < 0) => {
     const event = run.eventOf(number);
     if (!event) return;
     if (view.play) player.show(chosen, view.heartbeats);
-    else drawStates(run.placeOf(number), geometry);
-    // The player shows a line of the story itself, and saves this search through the run.
-    document.getElementById("about").textContent = view.play && chosen.step >= 0 ? "" : aboutEvent(run, drawn, event);
-    const moment = chosen.step >= 0 ? `line:${chosen.step + 1}` : `${(event.at / 1e6).toFixed(6)}s`;
-    document.getElementById("debug").textContent = `${run.header.rerun?.replace("lab replay", "lab debug")} --at ${moment}`;
+    else drawServers(number);
     picture.trace(withCauses && !drawn.followed ? chainOf(run, event) : new Set());
   };
 
@@ -89,21 +92,20 @@ const start = () => {
       player.cancel();
       if (mayOpen && drawn.columns) reveal(event, step >= 0);
       Object.assign(chosen, { event: number, step, after });
-      showLife(run, view.play || number === told ? undefined : event);
+      const state = view.play && after !== undefined ? stateAt(run.placeOf(number)) : stateAfter(number);
+      inspector.show({ chosen, event, state, drawn, groups: logs.groups() });
       show(number);
       showStory(chosen);
-      showCall(drawn.followed, chosen);
-      const column = drawn.columns && drawn.columnOf(serverOf(event, run.columns));
+      showCall(drawn.followed);
+      const column = drawn.columnOf(serverOf(event, run.columns) ?? event.node ?? undefined);
       if (mayOpen && column !== undefined) scrollSideways(column, column);
       const y = axis.heightOf(event);
       if (y < scroll.scrollTop + 60 || y > scroll.scrollTop + scroll.clientHeight - 60) scroll.scrollTop = y - scroll.clientHeight * 0.7;
-      writeAddress(chosen, view, playback);
+      writeAddress(chosen, view, playback, isDeliberate);
       draw();
     },
     step: (at, mayOpen) => {
-      if (!steps[at]) return;
-      told = steps[at].event;
-      choose.event(told, at, mayOpen);
+      if (steps[at]) choose.event(steps[at].event, at, mayOpen);
     },
     next: (by) => {
       player.pause();
@@ -115,14 +117,24 @@ const start = () => {
   };
   showLabLook(run);
   const showStory = storyOf(run, choose);
-  showSource(run.header);
   const showEvents = eventsOf(run, choose);
   const showWhatIf = whatIfOf(run);
-  const showCall = callPanelOf(run, choose, (call) => follow(call));
+  const showCall = callPanelOf(run, (call) => follow(call));
   const chooseAgain = () => choose.event(chosen.event, chosen.step, false, chosen.after);
+  // The selection that a link of the inspector leads to. A link changes only the parts that its target names.
+  const withTarget = (target) => ({ ...chosen, ...("event" in target && { step: steps.findIndex(({ event }) => event === target.event), after: undefined }), ...target });
+  const select = (target) => {
+    player.pause();
+    Object.assign(chosen, withTarget(target));
+    choose.event(chosen.event, chosen.step, "event" in target, chosen.after);
+  };
+  const inspector = inspectorOf(run, { select, addressOf: (target) => addressOf(withTarget(target), view, playback) });
+  const logs = logPanelOf(run, (entry) => select({ entry }));
   const player = playerOf(run, playback, {
     choose: ({ event, step, after }) => choose.event(event, step, false, after),
-    saveSettings: () => writeAddress(chosen, view, playback),
+    saveSettings: () => writeAddress(chosen, view, playback, false),
+    starts: inspector.clear,
+    drawLogs: (state, look) => logs.draw(state, { ...look, entry: chosen.entry }),
   });
   document.getElementById("play").hidden = !canPlay(run);
   const switchView = () => {
@@ -183,7 +195,16 @@ const start = () => {
     "/": () => showEvents(chosen.event), e: () => showEvents(chosen.event), i: () => showWhatIf(run.eventOf(chosen.event)),
     "+": () => zoom(1), "=": () => zoom(1), "-": () => zoom(-1),
     t: () => change({ notes: !view.notes }), h: () => change({ heartbeats: !view.heartbeats }), w: () => change({ wide: !view.wide }),
-    ...(run.hasNamedGroups && { g: toggleChosen, c: () => followNext(1), C: () => followNext(-1), Escape: () => follow(undefined) }),
+    ...(run.hasNamedGroups && { g: toggleChosen, c: () => followNext(1), C: () => followNext(-1) }),
+    d: () => document.getElementById("inspector").focus(), l: () => {
+      document.getElementById("entry").focus();
+      document.getElementById("entry").select();
+    },
+    Escape: () => {
+      document.getElementById(view.play ? "go" : "scroll").focus();
+      if (chosen.entry) select({ entry: undefined });
+      else if (drawn.followed) follow(undefined);
+    },
     ...(canPlay(run) && { v: switchView }),
   };
   // These keys start from the chosen event, so the player first has to choose the event that it has reached.
@@ -194,6 +215,8 @@ const start = () => {
 
   const fromAddress = () => {
     const given = readAddress(run);
+    isDeliberate = false;
+    chosen.entry = given.entry;
     Object.assign(playback, given.playback);
     layOut(given.view);
     revealed = undefined;
@@ -206,6 +229,7 @@ const start = () => {
       if (run.eventOf(steps[step]?.event)) choose.step(step, !given.namesOpen);
       else chooseAgain();
     }
+    isDeliberate = true;
   };
   const eventUnder = ({ target }) => Number(target.closest("[data-event]")?.dataset.event ?? 0);
   // The pointer only previews an event; a click chooses it.
@@ -215,7 +239,7 @@ const start = () => {
     previewed = words ?? number;
     if (number) show(number, true);
     else show(chosen.event);
-    if (words) document.getElementById("about").textContent = words;
+    showTip(words ?? (run.eventOf(number) ? aboutEvent(run, run.eventOf(number)) : ""));
   };
   // A strip of a lab's chart has words, and is no event.
   const wordsUnder = ({ target }) => target.closest("[data-about]")?.dataset.about;
@@ -224,11 +248,9 @@ const start = () => {
   scroll.addEventListener("scroll", () => draw());
   scroll.addEventListener("click", (event) => {
     if (event.detail > 1) return showEvents(chosen.event);
-    const [call, words] = [callAt(run, run.eventOf(eventUnder(event))), wordsUnder(event)];
-    told = undefined;
+    const call = callAt(run, run.eventOf(eventUnder(event)));
     choose.event(eventUnder(event) || axis.eventAt(event.clientY - scroll.getBoundingClientRect().top + scroll.scrollTop), undefined, false);
     if (call && call !== drawn.followed) change({ call: call.invoke.number });
-    if (words) document.getElementById("about").textContent = words;
   });
   for (const button of document.querySelectorAll("[data-key]")) {
     button.title = `${button.title} (key ${button.dataset.key})`;
@@ -245,7 +267,7 @@ const start = () => {
   addEventListener("beforeprint", () => {
     player.pause();
     measure(PRINTED, true);
-    if (run.eventOf(chosen.event)) drawStates(run.placeOf(chosen.event), geometry);
+    if (run.eventOf(chosen.event)) drawServers(chosen.event);
     picture.draw(0, geometry, axis.height, chosen);
   });
   addEventListener("afterprint", () => {
@@ -254,18 +276,20 @@ const start = () => {
   });
   addEventListener("hashchange", fromAddress);
   addEventListener("keydown", (event) => {
-    // The arrow keys belong to the list of calls while it has the focus.
-    if (event.target.id === "notable" && event.key.startsWith("Arrow")) return;
-    // The player's controls keep their own keys, and the space bar still presses a button.
-    if (["position", "speed", "roster"].includes(event.target.id) && /^(Arrow|Page|Home|End)/.test(event.key)) return;
+    // A field or a panel that has the focus keeps the keys that move or scroll it, and the space bar still presses a button.
+    if (event.target.matches("input, select, [tabindex='0']:not(#scroll, button), #inspector *") && /^(Arrow|Page|Home|End)/.test(event.key)) return;
+    if (event.target.id === "entry" && event.key !== "Escape") return;
     if (event.key === " " && event.target.closest("button, select, summary, #stopping")) return;
     const ofPlayer = view.play && player.keys[event.key];
     // Many keyboards need AltGr or Option for a bracket.
     const isShortcut = event.metaKey || ((event.ctrlKey || event.altKey) && !(event.altKey && "[]".includes(event.key)));
     if (!(ofPlayer || keys[event.key]) || document.querySelector("dialog[open]") || isShortcut) return;
     event.preventDefault();
+    isDeliberate = !event.repeat;
+    showTip("");
     if (ofPlayer) ofPlayer();
     else press(event.key);
+    isDeliberate = true;
   });
   fromAddress();
 };

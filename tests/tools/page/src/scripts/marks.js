@@ -104,8 +104,10 @@ const activeClientsOf = once((run) => new Map(run.events.flatMap(({ narration, n
   return name ? [[node, Number(name[1])]] : [];
 })));
 
-// These clients, and those that the story or the evidence names, have columns of their own, with all their calls.
+// These clients, and those that the story or the evidence names, have columns of their own. The others share the last
+// column, in which each has a lane.
 const CLIENTS_MAX = 12;
+const LANES_WIDTH_MAX = 48;
 
 const callsOf = (run, named) => {
   const invokes = new Map(run.events.filter((event) => event.kind === "invoke").map((event) => [event.number, event]));
@@ -113,10 +115,15 @@ const callsOf = (run, named) => {
   // A history alone has nothing else to show.
   const about = run.columns > 0 ? [...named, ...(run.header.evidence ?? [])].map((number) => run.eventOf(number)) : run.events;
   const wanted = [...about.map(clientOf), ...activeClientsOf(run).values()];
-  const clients = [...new Set(wanted.filter((client) => client !== undefined))].slice(0, CLIENTS_MAX).sort((a, b) => a - b);
+  const everyone = [...new Set([...wanted, ...[...invokes.values()].map(clientOf)].filter((client) => client !== undefined))];
+  const own = everyone.filter((client) => wanted.includes(client)).slice(0, CLIENTS_MAX);
+  const clients = (everyone.length === own.length + 1 ? everyone : own).sort((a, b) => a - b);
+  const sharing = everyone.filter((client) => !clients.includes(client)).sort((a, b) => a - b);
+  const laneWidth = Math.min(8, LANES_WIDTH_MAX / sharing.length);
+  const lanes = new Map();
   const [bars, marks] = [[], []];
   const open = new Map();
-  const columnOf = (event) => run.columns + clients.indexOf(clientOf(event));
+  const columnOf = (event) => run.columns + (clients.includes(clientOf(event)) ? clients.indexOf(clientOf(event)) : clients.length);
   const nodes = new Map();
   for (const [node, client] of activeClientsOf(run)) {
     if (clients.includes(client)) nodes.set(node, run.columns + clients.indexOf(client));
@@ -124,18 +131,24 @@ const callsOf = (run, named) => {
   const narrated = new Set(run.events.filter(({ narration }) => narration).map(({ node }) => node));
   const places = orderOf(run);
   for (const event of run.events) {
-    if ((event.kind !== "invoke" && event.kind !== "result") || !clients.includes(clientOf(event))) continue;
+    if ((event.kind !== "invoke" && event.kind !== "result") || clientOf(event) === undefined) continue;
     const column = columnOf(event);
-    if (event.node !== null) nodes.set(event.node, column);
+    const lane = sharing.includes(clientOf(event)) ? sharing.indexOf(clientOf(event)) * laneWidth : undefined;
+    if (event.node !== null && event.node >= run.columns) {
+      nodes.set(event.node, column);
+      lanes.set(event.node, lane);
+    }
     if (event.kind === "invoke") {
-      open.set(event.number, { column, look: "call", term: 0, from: event, to: null });
+      open.set(event.number, { column, lane, look: "call", term: 0, from: event, to: null, event });
       bars.push(open.get(event.number));
     } else if (open.has(event.invoke)) open.get(event.invoke).to = event;
     const order = event.order ?? (event.kind === "invoke" ? places.get(event.call) : undefined);
     const place = order ? `#${order} ` : "";
-    marks.push({ column, event, changes: [event], labels: [place + (event.what ?? event.outcome)], term: null, isWide: narrated.has(event.node) });
+    const who = lane === undefined ? "" : `${clientNameOf(run, invokes.get(event.invoke) ?? event)} `;
+    const labels = [place + who + (event.what ?? event.outcome)];
+    marks.push({ column, lane, indent: lane === undefined ? 0 : (sharing.length - 1) * laneWidth - 10, event, changes: [event], labels, term: null, isWide: narrated.has(event.node) });
   }
-  return { clients, nodes, bars, marks };
+  return { clients, sharing, nodes, lanes, bars, marks };
 };
 
 const STALL_WORDS = new Map([["stall", "stalls"], ["stall_end", "continues"]]);
@@ -221,7 +234,9 @@ const drawnOf = (run, view = {}) => {
     notes,
     beats: counted(run, heartbeats, all, messages, cuts),
     clients: calls.clients,
-    columnOf: (node) => calls.nodes.get(node) ?? node,
+    sharing: calls.sharing,
+    columnOf: (node) => calls.nodes.get(node) ?? (node < run.columns ? node : undefined),
+    laneOf: (node) => calls.lanes.get(node),
   };
 };
 
@@ -240,13 +255,16 @@ const counted = (run, heartbeats, marks, messages, cuts) => {
     return low;
   };
   const groups = new Map();
-  for (const { sent, arrived, losses } of heartbeats) {
+  for (const message of heartbeats) {
+    const { sent, arrived, losses } = message;
     const key = `${sent.from} ${before(sent.number)}`;
-    if (!groups.has(key)) groups.set(key, { column: sent.from, event: sent, count: 0, lost: 0, missed: new Set(), what: "heartbeat" });
+    if (!groups.has(key)) groups.set(key, { column: sent.from, event: sent, count: 0, lost: 0, missed: new Set(), messages: [], what: "heartbeat" });
     const group = groups.get(key);
     group.count += 1;
+    group.messages.push(message);
     if ((sent.terms ?? []).length > 0) group.what = "message";
     if (arrived.length > 0 || losses.length === 0) continue;
+    group.firstLost ??= sent;
     group.lost += 1;
     group.missed.add(sent.to);
   }
@@ -258,6 +276,7 @@ const counted = (run, heartbeats, marks, messages, cuts) => {
     // Even the shortest form says that the messages are not drawn, and who has missed some.
     const labels = lost === 0 ? [`${all} hidden`, `${count} hidden`]
       : [`${all} hidden, ${lost} ${to} lost`, `${count} hidden, ${lost} ${to} lost`, `${count} hidden, \u00d7 ${to}`];
-    return { ...group, labels };
+    // In a narrow column, the inspector has to say the rest.
+    return { ...group, labels, shortLabels: lost === 0 ? [`${count} hid.`] : [`${lost} of ${count} lost`, `${lost} lost`] };
   });
 };

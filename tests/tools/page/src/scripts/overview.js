@@ -28,12 +28,13 @@ const overviewOf = (run, drawn, axis, colour, scroll) => {
     if (isResized) {
       const count = drawn.columns?.length ?? run.columns;
       const x = (server) => ((server + 0.5) / count) * (width - 8) + 4;
+      const thickness = Math.min(7, (width - 8) / count);
       const columns = Array.from({ length: count }, (_, server) => svg("path", { class: "column", d: `M${x(server)} 0V${tall}` }));
       const leaders = drawn.bars.filter((bar) => bar.look === "leader").map((bar) => {
         const [from, to] = [y(bar.from.at), y(bar.to?.at ?? end)];
-        return svg("rect", { x: x(bar.column) - 3.5, y: from, width: 7, height: Math.max(1.5, to - from), fill: colour(bar.term) });
+        return svg("rect", { x: x(bar.column) - thickness / 2, y: from, width: thickness, height: Math.max(1.5, to - from), fill: colour(bar.term) });
       });
-      const cuts = svg("path", { class: "cut", d: drawn.cuts.map(({ column, from, to }) => `M${x(column)} ${y(from.at)}V${y(to?.at ?? end)}`).join("") });
+      const cuts = svg("path", { class: "cut", "stroke-width": thickness, d: drawn.cuts.map(({ column, from, to }) => `M${x(column)} ${y(from.at)}V${y(to?.at ?? end)}`).join("") });
       const wedge = svg("path", { d: `M0 ${tall - 12}L10 ${tall - 6}L0 ${tall}Z`, fill: "var(--red)" });
       target.replaceChildren(...(labOf(run).chart?.overview?.({ width, yOf: y, end }) ?? [...columns, cuts, ...leaders]), frame, ...(run.header.verdict === "fail" ? [wedge] : []));
     }

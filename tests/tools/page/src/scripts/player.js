@@ -7,6 +7,7 @@
  * @property {number} event
  * @property {number} step The index of a line of the story, or -1.
  * @property {number} [after] The share of the way to the next event.
+ * @property {number} [entry] A log index. It stays selected while the event changes.
  *
  * @typedef {{ speed: number, nonstop: boolean }} Playback
  */
@@ -19,7 +20,8 @@ const NUDGE_MS = 100;
 /**
  * @param {PageRun} run
  * @param {Playback} playback The controls change these settings.
- * @param {{ choose: (chosen: Chosen) => void, saveSettings: () => void }} page `choose` calls `show` in turn.
+ * @param {{ choose: (chosen: Chosen) => void, saveSettings: () => void, starts: () => void,
+ *   drawLogs: (state: ClusterView, look: LogLook) => void }} page `choose` calls `show` in turn.
  */
 const playerOf = (run, playback, page) => {
   const slider = /** @type {HTMLInputElement} */ (elementOf("position"));
@@ -60,7 +62,7 @@ const playerOf = (run, playback, page) => {
     let next = 1 + (line >= 0 ? stops.findIndex((stop) => stop.line === line) : lastUpTo(stops, position, (stop) => stop.position));
     if (position >= end && next === stops.length) [position, next] = [0, 0];
     line = -1;
-    setText(elementOf("about"), "");
+    page.starts();
     /** @type {number | undefined} */
     let before;
     /** @type {FrameRequestCallback} */
@@ -130,7 +132,7 @@ const playerOf = (run, playback, page) => {
     /** @type {(chosen: Chosen, withHeartbeats: boolean) => void} */
     show: (chosen, withHeartbeats) => {
       if (scene?.pace.withHeartbeats === withHeartbeats) scene.resize();
-      else scene = sceneOf(run, coloursOf(changesOf(run, {})), withHeartbeats);
+      else scene = sceneOf(run, coloursOf(changesOf(run, {})), withHeartbeats, page.drawLogs);
       position = scene.pace.positionOf(chosen.event, chosen.after);
       line = chosen.step;
       showSettings();

@@ -7,8 +7,9 @@ const elementOf = (/** @type {string} */ id) => /** @type {HTMLElement} */ (docu
  * @param {PageRun} run
  * @param {(term: number) => string} colour
  * @param {boolean} withHeartbeats
+ * @param {(state: ClusterView, look: LogLook) => void} drawLogs
  */
-const sceneOf = (run, colour, withHeartbeats) => {
+const sceneOf = (run, colour, withHeartbeats, drawLogs) => {
   const { story, verdict } = run.header;
   const obstacles = obstaclesOf(run);
   const flights = flightsOf(run, obstacles);
@@ -85,8 +86,12 @@ const sceneOf = (run, colour, withHeartbeats) => {
       const frame = frameAt(position, isStill);
       drawStage(frame);
       drawRoster(frame);
+      const states = Array.from({ length: run.columns }, (_, node) => stateOf(node, place));
+      const lives = states.map(({ life }) => life);
+      drawLogs({ lives, former: states.map(({ former }) => former), down: states.map(({ isDown }) => isDown) }, { colour, facts: frame.facts });
       drawCaption(position, line);
-      setText(elementOf("clock"), `${momentOf(run, at)} s`);
+      // The states between the events of the omitted part are not known, so the clock waits at the last event.
+      setText(elementOf("clock"), `${momentOf(run, frame.isWhole ? at : run.events[place].at)} s`);
       setText(elementOf("latest"), latestAt(place));
       const what = frame.isWhole ? "of idle time" : "omitted from this page";
       setText(elementOf("skipping"), skipped >= SLOW ? `\u00bb skipping ${momentOf(run, skipped, 2)} s ${what}` : "");

@@ -9,7 +9,7 @@
  * @property {Obstacle[]} obstacles
  * @property {FlightState[]} flights
  * @property {{ server: number, field: string, index: number | null }[]} facts What is wrong, once the run has failed.
- * @property {boolean} isWhole False while the page lacks the logs and timers.
+ * @property {boolean} isWhole False while the page lacks the messages and timers.
  * @property {boolean} isStill True if the reader prefers reduced motion.
  */
 
@@ -159,7 +159,7 @@ const stageOf = (target, run, guests, colour) => {
 
   /** @type {(frame: Frame) => void} */
   const drawNodes = ({ nodes, facts, isStill }) => {
-    keepNodes(nodes, ({ node, state }) => `${node} ${state.place}`).forEach((element, index) => {
+    keepNodes(nodes, ({ node, state: { life, isDown, isPaused, call } }) => `${node} ${life?.role} ${life?.term} ${isDown} ${isPaused} ${call}`).forEach((element, index) => {
       const { node, timer } = nodes[index];
       const share = timer?.share ?? 0;
       element.querySelector(".timer")?.setAttribute("stroke-dasharray", `${isStill ? Math.ceil(share * 4) / 4 : share} 1`);

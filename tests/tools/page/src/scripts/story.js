@@ -6,6 +6,9 @@ const copyText = async (element, text, button) => {
   // A page that was opened from a file may not be allowed to copy.
   const done = await navigator.clipboard?.writeText(text).then(() => true, () => false);
   button.textContent = done ? "Copied" : "Selected";
+  setTimeout(() => {
+    button.textContent = "Copy";
+  }, 1500);
 };
 
 const storyOf = (run, choose) => {
@@ -23,11 +26,8 @@ const storyOf = (run, choose) => {
   put("run-name", [header.test, header.seed && `seed\u00a0${header.seed}`, header.clock ? "" : `${momentOf(run, header.end_us, 1)}\u00a0s`].filter(Boolean).join(", "));
   put("headline", story.headline);
   document.getElementById("headline").classList.toggle("long", story.headline.length > 60);
-  const calls = header.rpcs === undefined ? "" : `${header.rpcs} ${header.rpcs === 1 ? "call" : "calls"}, `;
-  put("figures", `${calls}${header.events} events`);
-  document.getElementById("scheduler").hidden = !header.scheduler;
-  document.querySelector("#scheduler a").textContent = header.scheduler ?? "";
-  const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `This run is too long to show in full: before ${momentOf(run, header.whole_from_us, 1)} s, only ${document.body.classList.contains("no-raft") ? "the lab's own events" : "elections"} and faults are shown${run.hasNamedGroups ? " inside the groups" : ""}`, header.ends_at && `the file is unreadable starting at ${header.ends_at}`];
+  put("figures", [header.rpcs !== undefined && `${header.rpcs} ${header.rpcs === 1 ? "RPC" : "RPCs"}`, header.scheduler && `scheduler: ${header.scheduler}`].filter(Boolean).join(", "));
+  const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `Before ${momentOf(run, header.whole_from_us)} s, this long run shows only ${document.body.classList.contains("no-raft") ? "the lab's own events" : "elections"} and faults${run.hasNamedGroups ? " inside the groups" : ""}`, header.ends_at && `the file is unreadable starting at ${header.ends_at}`];
   put("banner", missing.filter(Boolean).join("; "));
   // A line does not end within an option.
   document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/ (?=--)/).flatMap((part) => [html("span", "", part), " "]));
@@ -35,7 +35,8 @@ const storyOf = (run, choose) => {
   const states = run.events.findLast((event) => event.kind === "violation")?.finding?.servers ?? [];
   const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line) && !(story.hint && line.startsWith("guess: ")));
   put("details", story.lock_orders ? "" : [...details, ...story.beside ?? []].join("\n"));
-  document.getElementById("report").hidden = !header.report;
+  document.getElementById("open-report").hidden = !header.report;
+  document.getElementById("open-report").addEventListener("click", () => document.getElementById("report").showModal());
   document.querySelector("#report pre").textContent = header.report ?? "";
   put("hint", story.hint ? `Guess: ${story.hint}` : "");
   // A test that has waited in vain marks no line, and an earlier warning may be all that names the mistake.
@@ -82,14 +83,19 @@ const storyOf = (run, choose) => {
   document.body.classList.toggle("ordered", run.events.some((event) => event.kind === "order" && event.calls));
   document.getElementById("back").addEventListener("click", () => choose.next(-1));
   document.getElementById("next").addEventListener("click", () => choose.next(1));
-  const debug = document.getElementById("debug");
-  document.getElementById("copy-debug").addEventListener("click", ({ target }) => copyText(debug, debug.textContent, target));
   document.getElementById("copy").addEventListener("click", ({ target }) => copyText(document.getElementById("again"), header.rerun, target));
   document.getElementById("legend-paused").hidden = !run.events.some((event) => event.kind === "pause");
-  return (chosen) => buttons.forEach((button, at) => {
-    button.classList.toggle("now", at === chosen.step);
-    // A run that passed may have more chapters than there is room for.
-    if (at === chosen.step && header.verdict === "pass") button.scrollIntoView({ block: "nearest" });
-    button.ariaCurrent = at === chosen.step ? "step" : null;
-  });
+  // The page of a failure opens at its headline.
+  let shown = header.verdict === "pass" ? -1 : undefined;
+  return (chosen) => {
+    buttons.forEach((button, at) => {
+      button.classList.toggle("now", at === chosen.step);
+      // A story may have more lines than there is room for, and Tab should not have to visit them all.
+      if (at === chosen.step && at !== (shown ?? at)) button.scrollIntoView({ block: "nearest" });
+      button.tabIndex = at === Math.max(0, chosen.step) ? 0 : -1;
+      button.ariaCurrent = at === chosen.step ? "step" : null;
+    });
+    if (buttons.includes(document.activeElement)) buttons[chosen.step]?.focus({ preventScroll: true });
+    shown = chosen.step;
+  };
 };

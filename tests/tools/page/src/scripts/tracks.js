@@ -3,9 +3,11 @@
 
 /**
  * A place is an index into `run.events`.
- * @typedef {Run & { header: any, columns: number, placeOf: (number: number) => number,
- *   commandOf: (digest: number) => string | undefined }} PageRun
- * @typedef {{ term: number, role: string, vote: number | null, commit: number, base: number[] }} Life
+ * @typedef {Run & { header: any, columns: number, hasEntries: boolean, partialUntil: number,
+ *   placeOf: (number: number) => number, commandOf: (digest: number) => string | undefined,
+ *   wordsOf: (event: RunEvent) => string, hiddenBefore: (place: number) => RunEvent[] }} PageRun
+ * @typedef {{ term: number, role: string, vote: number | null, commit: number, applied: number, base: number[], top: any,
+ *   count: number, saved: number, disk: [number, number | null] | null, progress: number[][], isPartial?: boolean }} Life
  *
  * @typedef {object} NodeState A node from the event at `place` on.
  * @property {number} place
@@ -13,8 +15,7 @@
  * @property {boolean} isDown
  * @property {boolean} isPaused
  * @property {string[][]} values The names and values of a state that is not Raft's.
- * @property {number} last The index of the last log entry.
- * @property {number[][]} tail The terms and digests of the last entries.
+ * @property {Life | null} former The last state of a node that is down.
  * @property {string} call The call for which a client waits, or an empty text.
  *
  * @typedef {object} Obstacle A cut link, a held link or a paused receiver.
@@ -24,9 +25,6 @@
  * @property {number} begin A place.
  * @property {number} end A place, or the number of events if the obstacle stays.
  */
-
-/** The number of log entries that the player shows of a server. */
-const TAIL_LENGTH = 12;
 
 /**
  * The index of the last thing whose key is at most `limit`, or -1. The things are sorted by their keys.
@@ -52,7 +50,7 @@ const entryAt = (track, place) => track[lastUpTo(track, place, (entry) => entry.
 const serverGroupsOf = ({ header }) => header.groups ?? [{ name: "", first: 0, servers: header.servers, is_raft: true }];
 
 /**
- * The first place at which logs and timers are known. The page of a long run lacks the earlier changes.
+ * The first place at which messages and timers are known. The page of a long run lacks the earlier changes.
  * @type {(run: PageRun) => number}
  */
 const firstWholePlace = ({ header, events, placeOf }) => {
@@ -60,7 +58,7 @@ const firstWholePlace = ({ header, events, placeOf }) => {
   return header.dropped > 0 ? events.findIndex(({ kind }) => kind === "state") : 0;
 };
 
-const TRACKED = new Set([...CHANGES, "state", "invoke", "result"]);
+const TRACKED = new Set([...CHANGES, "state", "saved", "progress", "invoke", "result"]);
 
 /**
  * Returns a function that gives the state of a node right after the event at a place.
@@ -68,27 +66,28 @@ const TRACKED = new Set([...CHANGES, "state", "invoke", "result"]);
  */
 const nodeTracksOf = (run) => {
   const count = Math.max(run.columns, run.header.nodes?.length ?? 0);
-  const fold = new Fold(count);
+  const fold = new Fold(count, run.partialUntil);
   /** @type {NodeState} */
-  const unborn = { place: -1, life: null, isDown: false, isPaused: false, values: [], last: 0, tail: [], call: "" };
+  const unborn = { place: -1, life: null, isDown: false, isPaused: false, values: [], former: null, call: "" };
   const tracks = Array.from({ length: count }, () => [unborn]);
-  const logs = tracks.map(() => ({ base: 0, entries: [] }));
-  run.events.forEach((event, place) => {
+  /** @type {(event: RunEvent, place: number) => void} */
+  const step = (event, place) => {
     fold.step(event);
     const node = serverOf(event, count);
     if (node === undefined || !TRACKED.has(event.kind) || event.narration) return;
-    const log = logs[node];
-    changeLog(log, event);
     tracks[node].push({
       place,
       life: fold.lives[node],
       isDown: fold.down[node],
       isPaused: fold.paused[node],
       values: fold.values[node],
-      last: log.base + log.entries.length,
-      tail: log.entries.slice(-TAIL_LENGTH),
+      former: fold.former[node],
       call: event.kind === "invoke" ? event.what : "",
     });
+  };
+  run.events.forEach((event, place) => {
+    for (const change of run.hiddenBefore(place)) step(change, place);
+    step(event, place);
   });
   return (node, place) => entryAt(tracks[node] ?? [unborn], place);
 };

@@ -64,7 +64,7 @@ const whatIfOf = (run) => {
   copy.addEventListener("click", () => copyText(lines, lines.textContent, copy));
   return (event) => {
     // The list of events also has the messages that the picture leaves out, such as those of most clients.
-    message = event && messageAt(run, messagesOf(run, { has: () => true }), event);
+    message = event && messageOf(run, event);
     show();
     dialog.showModal();
   };

@@ -59,7 +59,7 @@ pub(crate) fn write_history(name: &str, history: &History, verdict: &Verdict, to
         "dropped": operations.len() - chosen.len(),
         "story": story,
     });
-    page::write(&header, &record, &[], to)
+    page::write(&header, &record, story::events::words, &[], to)
 }
 
 /// Converts the client operations at the indexes `chosen` into a record with an event for each call and each return.

@@ -8,7 +8,7 @@ use grading::topology::GroupLayout;
 use labsim::record::Record;
 use plumbing::output_file;
 use serde::Serialize;
-use story::events::{Header, Recorded, VERSION, topology, write_ndjson};
+use story::events::{Header, Recorded, VERSION, topology, words, write_ndjson};
 use story::{Story, labelled};
 
 use super::extra_notes::scheduler_of;
@@ -86,7 +86,7 @@ pub fn write_run_page(report: &Report, record: &Record, to: &mut dyn Write) -> i
     }
     let record = labelled(record, header.header.servers);
     // Every caller passes a `Value`, so that `page::write` is compiled only once.
-    page::write(&serde_json::to_value(header)?, &record, &Vec::from_iter(page_scripts()), to)
+    page::write(&serde_json::to_value(header)?, &record, words, &Vec::from_iter(page_scripts()), to)
 }
 
 /// Saves the HTML page of a failed run under `name`, and returns its path relative to the workspace. Returns `None` if the
@@ -117,7 +117,7 @@ pub(crate) fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Resu
     }
     header.extend(recorded.ends_at.as_ref().map(|why| ("ends_at".to_owned(), why.as_str().into())));
     let header = serde_json::Value::Object(header);
-    page::write(&header, &labelled(&recorded.record, recorded.servers()), &Vec::from_iter(page_scripts()), to)
+    page::write(&header, &labelled(&recorded.record, recorded.servers()), words, &Vec::from_iter(page_scripts()), to)
 }
 
 /// Writes a page that says why a file cannot be shown.
@@ -125,7 +125,7 @@ pub(crate) fn write_page_of_error(name: &str, error: &str, to: &mut dyn Write) -
     let story = Story { headline: "This file cannot be shown".to_owned(), ..Story::default() };
     let header =
         serde_json::json!({"test": name, "servers": 0, "events": 0, "end_us": 0, "error": error, "story": story});
-    page::write(&header, &Record::default(), &[], to)
+    page::write(&header, &Record::default(), words, &[], to)
 }
 
 fn header(report: &Report, record: &Record) -> RunHeader {

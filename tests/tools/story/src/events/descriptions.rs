@@ -12,7 +12,7 @@ use super::decode::{Body, Message, TypedEvent, What, logged, node_of, server_id}
 pub(crate) use grading::events::value_formatting::{joined, names, role_name};
 
 /// Describes an event in words, without its time, node and thread.
-pub(crate) fn words(record: &Record, event: &Event) -> String {
+pub fn words(record: &Record, event: &Event) -> String {
     match TypedEvent::decode(event).what {
         What::Send(sent) => format!("{} to {}", message(&sent), machine(record, sent.to)),
         What::Deliver(arrived) => format!("{} from {}", message(&arrived), machine(record, arrived.from)),

@@ -57,6 +57,7 @@ pub(crate) use self::decode::{
     Action, Body, Ending, Explanation, Held, Key, LossCause, Message, Promise, Thread, TypedEvent, Wait, What,
     server_id,
 };
+pub use self::descriptions::words;
 pub use self::links::completion::add_faults;
 pub(crate) use self::links::completion::{LinkChange, link_changes};
 pub use self::log_filter::{LogFilter, find_node};

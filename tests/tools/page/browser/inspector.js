@@ -1,0 +1,199 @@
+// @ts-check
+// What a reader finds out with the inspector and the logs.
+"use strict";
+const assert = require("node:assert/strict");
+const fs = require("node:fs");
+const { click, count, drawn, eventsOfKind, goTo, press, text, texts } = require("./reader.js");
+
+/**
+ * @typedef {import("playwright-core").Page} Page
+ * @typedef {(page: Page, file: string, address: string) => Promise<void>} Use
+ */
+
+/** @type {(page: Page, kind: string) => Promise<Record<string, any>[]>} */
+const eventsOf = eventsOfKind;
+
+/** @type {(page: Page, section: string) => Promise<Record<string, string>>} */
+const pairs = async (page, section) => Object.fromEntries(
+  await page.locator(`#inspector .of-${section} dt`).evaluateAll((names) => names.flatMap(
+    (name) => `${name.textContent}`.split(" ").map((key) => [key, `${name.nextSibling?.textContent}`]),
+  )),
+);
+
+/**
+ * Opens a changed copy of a page.
+ * @type {(page: Page, address: string, change: (run: any) => void, view: string) => Promise<void>}
+ */
+const openChanged = async (page, address, change, view) => {
+  const copy = new URL("changed.html", address.replace(/\/pages\/.*/, "/"));
+  fs.writeFileSync(copy, fs.readFileSync(new URL(address), "utf8").replace(/(?<=id="run">).*?(?=<\/script>)/s, (packed) => {
+    const run = JSON.parse(packed);
+    change(run);
+    return JSON.stringify(run).replaceAll("<", "\\u003c");
+  }));
+  await page.goto("about:blank");
+  await goTo(page, copy.href, view);
+};
+
+/** @type {Use} */
+const theLastLineLeadsToItsMessageAndBack = async (page) => {
+  const failure = await text(page, "#inspector");
+  await click(page, "#inspector .of-causes a", "S0 receives AppendEntries from S2");
+  const { fate, sent, ...fields } = await pairs(page, "message");
+  assert.deepEqual(fields, { term: "1", prev: "entry 0 of term 0", entries: "none", leader_commit: "0" });
+  assert.match(`${sent}, ${fate}`, /^at 0\.305\d+ s, arrives after 0\.\d+ ms$/);
+  assert.match(await text(page, "#inspector .of-effects"), /withdraws its vote/);
+  assert.equal(await count(page, "#picture .message.chosen"), 1);
+  const message = await text(page, "#inspector");
+  await press(page, "+");
+  await page.reload();
+  assert.equal(await text(page, "#inspector"), message, "the address restores the selection");
+  await page.goBack();
+  await page.waitForURL(/#step=5$/);
+  await drawn(page);
+  assert.equal(await text(page, "#inspector"), failure, "a setting is no entry in the history");
+  await page.goForward();
+  await drawn(page);
+  assert.equal(await text(page, "#inspector"), message);
+};
+
+/** @type {Use} */
+const aLineOfTheStoryIsRestoredWithItsCall = async (page) => {
+  await click(page, "#steps button", "asks S0 for its vote");
+  const shown = await text(page, "#inspector");
+  assert.match(shown, /Call \d+.*stage 1/);
+  await page.reload();
+  assert.equal(await text(page, "#inspector"), shown);
+};
+
+/** @type {Use} */
+const anElectionIsCausedByItsTimer = async (page, _file, address) => {
+  const [leader] = (await eventsOf(page, "role")).filter(({ role }) => role === "leader");
+  await goTo(page, address, `event=${leader.number}`);
+  const causes = (await texts(page, "#inspector .of-causes span")).join("\n");
+  assert.match(causes, /^S\d receives S\d's reply to RequestVote: .*\n.*votes for.*\n.*receives RequestVote.*\n.*candidate in term 1$/);
+  await click(page, "#inspector .of-causes a", "candidate in term 1");
+  assert.match(await text(page, "#inspector .of-causes"), /a timer expires after \d+ ms$/);
+  assert.equal((await texts(page, "#inspector .of-effects span")).filter((/** @type {string} */ line) => /sends RequestVote/.test(line)).length, 2);
+};
+
+/** @type {Use} */
+const aHiddenHeartbeatSaysWhyItIsLost = async (page, _file, address) => {
+  const { firstLost, event } = await page.evaluate('drawnOf(readRun(JSON.parse(document.getElementById("run").textContent))).beats.find(({ lost }) => lost > 1)');
+  await goTo(page, address, `event=${event.causes[0]}`);
+  await click(page, `#picture [data-event="${firstLost.number}"] text.quiet`);
+  assert.match((await pairs(page, "message")).fate, /^lost: the link from S\d to S\d is cut/);
+  assert.match(await text(page, "#inspector .of-stages"), /stage 1: .*is lost, because/s);
+  assert.equal(await count(page, "#picture .message.lost.chosen"), 1, "it is drawn while it is selected");
+  assert.ok(await count(page, "#inspector .of-folded a") > 1);
+};
+
+/** @type {Use} */
+const anOperationHasOneName = async (page, _file, address) => {
+  const invokes = await eventsOf(page, "invoke");
+  const clients = [...new Set(invokes.map(({ client }) => `C${client}`))].sort();
+  assert.ok(clients.length > 2);
+  assert.equal(await text(page, "#states > div >> nth=-1"), `clients${clients.join(" ")}`);
+  const result = (await eventsOf(page, "result")).filter(({ entry }) => entry)[7];
+  const invoke = invokes.find(({ number }) => number === result.invoke) ?? {};
+  const name = `C${invoke.client} ${invoke.what}`;
+  await page.setViewportSize({ width: 1900, height: 900 });
+  await goTo(page, address, `event=${invoke.number}&wide`);
+  await click(page, `#picture [data-event="${invoke.number}"] text`, name);
+  assert.equal(await text(page, "#inspector .of-operation h3"), name);
+  await click(page, "#inspector .of-effects a", `for ${name}`);
+  assert.match((await pairs(page, "message")).fate, /^(arrives|lost)/);
+  assert.equal(await text(page, "#inspector .of-operation h3"), name);
+  assert.equal(await count(page, "#picture .message.chosen"), 1);
+  await click(page, "#inspector .of-operation a", `entry ${result.entry}`);
+  assert.ok((await pairs(page, "entry"))[`S${result.answered_by}`].includes(`, committed, command for ${invoke.what}`));
+};
+
+/** @type {Use} */
+const aClickOnALogSelectsItsEntry = async (page) => {
+  await click(page, "#steps button", "removes entries");
+  await press(page, "ArrowUp");
+  assert.ok(await count(page, "#logs .differs") > 0);
+  const box = await page.locator("#logs .stretch").first().boundingBox();
+  assert.ok(box);
+  await page.mouse.move(box.x + 4, box.y + 4);
+  assert.match(await text(page, "#about"), /^Entry 1 of S0: term \d+, committed, command \d+$/);
+  await page.mouse.click(box.x + 4, box.y + 4);
+  await page.waitForURL(/&entry=1$/);
+  await click(page, "#inspector .of-entry dd a", "S0");
+  assert.match(await text(page, "#inspector .of-heading"), /entry 1 appended/);
+  assert.match((await pairs(page, "entry")).S0, /^term \d+, uncommitted/, "the entry stays selected");
+  await press(page, "Escape");
+  assert.deepEqual([await count(page, "#inspector .of-entry"), await page.evaluate(() => location.hash.includes("entry="))], [0, false]);
+};
+
+/** @type {Use} */
+const oneEntryAmongTenThousandIsVisible = async (page, _file, address) => {
+  await page.setViewportSize({ width: 683, height: 768 });
+  // Each server starts with 10,000 entries. Only the last entry of S1 has another term.
+  await openChanged(page, address, (run) => {
+    run.digests = Array.from({ length: 10000 }, (_, slot) => [slot, `command ${slot + 1}`]);
+    const servers = run.fields.boot.server;
+    run.fields.boot.terms.runs = servers.map((/** @type {number} */ server) => (server === 1 ? [1, 9999, 2, 1] : [1, 9999, 3, 1]));
+    run.fields.boot.digests.runs = servers.map(() => [0, 10000]);
+  }, "step=1");
+  assert.deepEqual(await page.locator("#logs .row:has(.differs)").evaluateAll((rows) => rows.map(({ dataset }) => dataset.node)), ["1"]);
+  assert.ok(Number((await page.locator('#logs [data-term="2"]').boundingBox())?.width) > 12);
+  await press(page, "l");
+  await page.keyboard.type("7654\n");
+  assert.match((await pairs(page, "entry")).S1, /^term 1, uncommitted, command command 7654$/);
+  await press(page, "ArrowUp");
+  assert.equal(await text(page, "#inspector .of-entry h2"), "Entry 7655");
+};
+
+/** @type {Use} */
+const theStudentsTextStaysText = async (page, _file, address) => {
+  const odd = "</script><b id=markup>\"double\" 'single' &amp; <!-- \u00e9\u65e5\u672c\u{1f980}";
+  const [append] = await eventsOf(page, "append");
+  const [sent] = await eventsOf(page, "send");
+  await openChanged(page, address, (run) => {
+    run.digests = run.digests.map((/** @type {number[]} */ [digest]) => [digest, odd]);
+    run.strings = run.strings.map((/** @type {string} */ known) => (known === append.thread || known === sent.method ? odd : known));
+    run.header.story.steps = [{ event: append.number, text: odd, place: "src/odd.rs:2" }];
+    run.header.excerpts = [{ place: "src/odd.rs:2", first_line: 1, above: [odd], marked: ["", odd, ""], below: [] }];
+    run.header.report = odd;
+  }, "step=1&entry=1");
+  const places = ["#steps", ".of-entry", ".of-heading h2", ".of-heading .values", ".of-source mark", ".of-source code >> nth=0", "#report pre"];
+  for (const place of places) assert.ok((await text(page, place)).includes(odd), place);
+  await press(page, "Home");
+  await press(page, "ArrowRight");
+  assert.ok((await text(page, ".of-heading h2")).includes(odd));
+  await press(page, "/");
+  await page.locator("#filter").fill("\u65e5\u672c");
+  assert.ok((await text(page, "#rows .now")).includes(odd));
+  assert.equal(await count(page, "#markup"), 0);
+};
+
+/** @type {Use} */
+const smallThingsAreRight = async (page) => {
+  assert.deepEqual(await page.locator("a:not([href^='#'])").all(), [], "a copy of the page has no dead link");
+  // The labels are collected in the page, so that a slow machine cannot miss one.
+  await page.evaluate(`{
+    const button = document.getElementById("copy");
+    window.labels = [];
+    new MutationObserver(() => labels.push(button.textContent)).observe(button, { childList: true });
+  }`);
+  await page.locator("#copy").click();
+  await page.waitForFunction(() => Reflect.get(window, "labels").length === 2);
+  assert.match(await page.evaluate("labels.join()"), /^(Copied|Selected),Copy$/);
+  await press(page, "/");
+  assert.equal((await page.locator("body").innerText()).match(/\d+ events/g)?.length, 1);
+};
+
+/** @type {[string, Use][]} */
+module.exports.uses = [
+  ["red/version-2.html", theLastLineLeadsToItsMessageAndBack],
+  ["red/version-2.html", aLineOfTheStoryIsRestoredWithItsCall],
+  ["initial_election_2a.html", anElectionIsCausedByItsTimer],
+  ["initial_election_2a.html", oneEntryAmongTenThousandIsVisible],
+  ["initial_election_2a.html", smallThingsAreRight],
+  ["many_elections_2a.html", aHiddenHeartbeatSaysWhyItIsLost],
+  ["unreliable_one_key_3a.html", anOperationHasOneName],
+  ["backup_2b.html", aClickOnALogSelectsItsEntry],
+  ["backup_2b.html", theStudentsTextStaysText],
+];

@@ -1,0 +1,87 @@
+// @ts-check
+// The inspector's sections about the selected event: what happened, why, what followed, and where in the source.
+
+/** @type {(subject: Subject) => boolean} */
+const isFailure = ({ run: { header }, chosen }) => header.verdict === "fail" && chosen.step === header.story.steps.length - 1;
+
+/** @type {Section} */
+const headingSection = (subject) => {
+  const { run, chosen, event } = subject;
+  const own = isTransfer(event) ? transferWords(run, event) : markWords(run, event);
+  const step = run.header.story.steps[chosen.step];
+  const heading = htmlWith("h2", isFailure(subject) ? "wrong" : "", step && html("b", "", `${chosen.step + 1}`), step?.text || own);
+  const [from, to] = sectionAround(run, run.placeOf(event.number));
+  const changes = event.labels || event.joins ? run.events.slice(from, to + 1).filter((other) => other.labels || other.joins) : [];
+  const node = nodeOf(run, event);
+  const where = [`${momentOf(run, event.at, 6)}${run.header.clock ? "" : " s"}`, node !== "-" && node, event.thread && `thread ${event.thread}`];
+  const lines = [
+    step && !["violation", "fail"].includes(event.kind) && changes.length === 0 && own !== step.text && own,
+    event.kind !== "warning" && changes.map((change) => run.wordsOf(change)).join("; "),
+    labOf(run).about?.(event),
+    event.sentence,
+    ...partitionsAt(run, event),
+  ];
+  return [heading, html("p", "values", where.filter(Boolean).join(" \u00b7 ")), ...lines.map((line) => line && html("p", "", line))];
+};
+
+/** @type {Section} */
+const causesSection = (subject) => {
+  const { run, event } = subject;
+  const { causes, isCut } = causesOf(run, event);
+  /** @type {number[]} */
+  const cited = isFailure(subject) ? run.header.evidence ?? [] : [];
+  const evidence = cited.flatMap((number) => run.eventOf(number) ?? []).filter((other) => other !== event && !causes.includes(other) && isListed(run, other));
+  const listOf = (/** @type {RunEvent[]} */ events) => eventList(subject, events.map((other) => ({ event: other })));
+  return [
+    ...(causes.length > 0 || isCut ? [html("h3", "", "Caused by"), listOf(causes)] : []),
+    isCut && html("p", "values", "The next earlier cause is in the part of the run that this page omits."),
+    ...(evidence.length > 0 ? [html("h3", "", "Evidence"), listOf(evidence.slice(-EFFECTS_MAX))] : []),
+  ];
+};
+
+/** @type {Section} */
+const effectsSection = (subject) => {
+  const effects = effectsOf(subject.run, subject.event);
+  return effects.length > 0 ? [html("h3", "", "Leads to"), eventList(subject, effects.map((event) => ({ event })))] : [];
+};
+
+/**
+ * @typedef {{ place: string, first_line: number, above: string[], marked: string[], below: string[] }} Excerpt
+ * @type {(excerpt: Excerpt) => HTMLElement}
+ */
+const excerptElement = ({ first_line: firstLine, above, marked: [before, marked, after], below }) => {
+  const lines = [...above, before + marked + after, ...below];
+  // The panel is narrow, so the indentation that all lines have is left out.
+  const indent = Math.min(before.length, ...lines.filter((line) => line.trim()).map((line) => line.search(/\S/)));
+  return htmlWith("div", "code", ...lines.flatMap((line, row) => {
+    const parts = row === above.length ? [before.slice(indent), html("mark", "", marked), after] : [line.slice(indent)];
+    const code = htmlWith("code", "", ...parts);
+    // A long line continues below its own start.
+    code.style.setProperty("--indent", `${Math.max(0, line.search(/\S/) - indent) + 2}ch`);
+    return [html("i", "", `${firstLine + row}`), code];
+  }));
+};
+
+/** @type {Section} */
+const sourceSection = (subject) => {
+  const { header } = subject.run;
+  const places = [isFailure(subject) && header.place, header.story.steps[subject.chosen.step]?.place].filter(Boolean);
+  /** @type {Excerpt[]} */
+  const excerpts = header.excerpts ?? [];
+  return excerpts.filter((excerpt) => places.some((place) => `${place}:`.startsWith(`${excerpt.place}:`)))
+    .flatMap((excerpt) => [html("h3", "", excerpt.place), excerptElement(excerpt)]);
+};
+
+/** @type {Section} */
+const recordSection = ({ run, chosen, event }) => {
+  const fields = htmlWith("details", "", html("summary", "", `The fields of event ${event.number}`), pairList([["kind", event.kind], ...fieldsOf(event)]));
+  if (!run.header.rerun) return [fields];
+  const moment = chosen.step >= 0 ? `line:${chosen.step + 1}` : `${(event.at / 1e6).toFixed(6)}s`;
+  const command = Object.assign(html("code"), { id: "debug" });
+  // A line does not end within an option.
+  const parts = `${run.header.rerun.replace("lab replay", "lab debug")} --at ${moment}`.split(/ (?=--)/);
+  command.append(...parts.flatMap((part) => [" ", html("span", "", part)]).slice(1));
+  const copy = Object.assign(html("button", "", "Copy"), { id: "copy-debug" });
+  copy.addEventListener("click", () => copyText(command, command.textContent, copy));
+  return [html("h3", "", "Stop here in a debugger"), htmlWith("p", "again", command, copy), fields];
+};

@@ -1,0 +1,71 @@
+// @ts-check
+// Places the labels of the arrows in view, so that they cover neither each other nor any other text. The texts are
+// measured in the browser, because their widths depend on the reader's fonts.
+
+/**
+ * @typedef {{ x: number, y: number, width: number, height: number }} Box
+ *
+ * @typedef {object} LabelPlan
+ * @property {number} rank Labels with a lower rank choose first.
+ * @property {Point[]} spots The possible anchors, the best one first. A label is hidden if none of them is free.
+ * @property {Box} [box] The label's box, relative to its anchor.
+ */
+
+/** @type {WeakMap<Element, LabelPlan>} */
+const labelPlans = new WeakMap();
+
+/** The height of the strips by which boxes are looked up. It exceeds the height of any text. */
+const LABEL_STRIP = 40;
+/** The box of a text has this much blank space above and below its letters. */
+const LABEL_LEADING = 1.5;
+
+/**
+ * Returns how far a label is from the head of its arrow, as a share of the arrow's length. The label is in the last of
+ * the `gaps` between columns that the arrow crosses, and near the head of an arrow that falls far.
+ * @param {number} gaps
+ * @param {number} fall
+ */
+const labelShare = (gaps, fall) => Math.min(0.5 / Math.max(1, gaps), 120 / fall);
+
+/** @type {(className: string, words: string, plan: LabelPlan) => Element} */
+const arrowLabel = (className, words, plan) => {
+  const label = svg("text", { class: className, x: 0, y: 0 }, words);
+  labelPlans.set(label, plan);
+  return label;
+};
+
+/** @type {(one: Box, other: Box) => boolean} */
+const boxesTouch = (one, other) => one.x < other.x + other.width + 2 && other.x < one.x + one.width + 2
+  && one.y + LABEL_LEADING < other.y + other.height && other.y + LABEL_LEADING < one.y + one.height;
+
+/**
+ * Moves or hides each label of `picture`, which is `width` pixels wide.
+ * @type {(picture: Element, width: number) => void}
+ */
+const placeLabels = (picture, width) => {
+  /** @type {Map<number, Box[]>} */
+  const taken = new Map();
+  const stripOf = (/** @type {Box} */ box) => Math.floor(box.y / LABEL_STRIP);
+  const take = (/** @type {Box} */ box) => taken.set(stripOf(box), [...(taken.get(stripOf(box)) ?? []), box]);
+  /** @type {(box: Box) => boolean} */
+  const isFree = (box) => [-1, 0, 1].every((by) => !taken.get(stripOf(box) + by)?.some((other) => boxesTouch(box, other)));
+
+  // All measuring comes before any moving, so that the browser lays out the picture only once.
+  const labels = [];
+  for (const element of /** @type {NodeListOf<SVGGraphicsElement>} */ (picture.querySelectorAll("text, .pin, .mark"))) {
+    const plan = labelPlans.get(element);
+    if (plan) labels.push({ element, plan, box: (plan.box ??= element.getBBox()) });
+    else take(element.getBBox());
+  }
+  for (const { element, plan, box } of labels.sort((a, b) => a.plan.rank - b.plan.rank)) {
+    const boxes = plan.spots.map(({ x, y }) => {
+      const left = Math.max(GUTTER, Math.min(width - box.width - 2, x + box.x));
+      return { x: left, y: y + box.y, width: box.width, height: box.height };
+    });
+    const free = boxes.find(isFree);
+    element.setAttribute("visibility", free ? "inherit" : "hidden");
+    const { x, y } = free ?? boxes[0];
+    element.setAttribute("transform", `translate(${x - box.x} ${y - box.y})`);
+    if (free) take(free);
+  }
+};
