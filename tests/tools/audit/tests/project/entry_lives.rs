@@ -97,5 +97,5 @@ fn a_life_includes_its_client_and_is_told_for_each_group() {
 fn the_page_of_a_run_names_its_scheduler() {
     let page = solution().run("replay initial_election_2a --seed 3 --html -").exits(0).stdout;
     let scheduler = format!(r#""scheduler":"{:?}""#, labsim::Config::seed(3).chosen_scheduler());
-    assert!(page.contains(&scheduler) && page.contains("labsim/docs/scheduler.md#points-and-ranks"));
+    assert!(page.contains(&scheduler) && !page.contains("<a href"), "a copy of the page would have a dead link");
 }
