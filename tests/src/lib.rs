@@ -60,7 +60,15 @@ pub mod harness {
 
 pub mod run {
     //! Lets a `#[test]` function run a lab test with one or more seeds.
-    pub use runner::cargo_test::{CARGO_TEST_SEEDS, cargo_test, cargo_test_of};
+    #[cfg(not(feature = "probed"))]
+    pub use runner::cargo_test::cargo_test_of;
+    pub use runner::cargo_test::{CARGO_TEST_SEEDS, cargo_test};
+
+    /// Repeats a run of `test` with probes, if `lab why` has started this program for that.
+    #[cfg(feature = "probed")]
+    pub fn cargo_test_of(test: &'static crate::suites::LabTest) {
+        probed::serve(Some(test.name), |run| runner::cli::repeat_with_probes(run, Some(test)));
+    }
 }
 
 pub mod suites {

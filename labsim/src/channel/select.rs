@@ -347,8 +347,8 @@ impl SelectedOperation<'_> {
             (State::Simulated(end, _, claim), SenderKind::Simulated(channel)) if end == address(tx) => {
                 let place = Location::caller();
                 let sent = sim::inside(place, |core| {
-                    core.record_transfer("put", channel.owner.in_simulation(core, place), &message, place);
-                    channel.finish_send(core, claim, message, place)
+                    let put = core.record_transfer("put", channel.owner.in_simulation(core, place), &message, place);
+                    channel.finish_send(core, claim, message, place).inspect_err(|_| core.record_unsent(put))
                 });
                 sent.map_err(|error| SendError(error.into_inner()))
             }

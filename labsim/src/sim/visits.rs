@@ -29,6 +29,7 @@ impl Core {
     /// it spawns belong to that node. Returns the previous value.
     pub(crate) fn set_host(&self, host: Option<Incarnation>) -> Option<Incarnation> {
         self.record_printed();
+        self.end_turn();
         std::mem::replace(&mut self.threads.borrow_mut().slots[self.running.slot() as usize].host, host)
     }
 

@@ -8,7 +8,7 @@
 
 use std::any::type_name;
 use std::fmt::Debug;
-use std::ops::{ControlFlow, Deref};
+use std::ops::{ControlFlow, Deref, DerefMut};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -18,13 +18,14 @@ use crate::base::ids::NodeId;
 use crate::sim;
 use crate::sim::core::Core;
 
-/// What one thread of a recorded run executes on one node, until it sleeps or waits for anything but a lock or a disk.
+/// What one thread of a recorded run executes until it sleeps, or waits for anything but a lock or a disk. A direct call
+/// into a node's code is a turn of its own.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Turn {
     /// The thread's serial number.
     pub thread: u32,
-    /// A counter that changes whenever the thread waits.
+    /// A counter that grows by one with each turn of the thread.
     pub waits: u32,
     /// The node that the thread belongs to, or whose code it is calling directly.
     pub node: Option<NodeId>,
@@ -36,8 +37,14 @@ pub struct Turn {
 pub struct Position {
     /// The running thread's turn.
     pub turn: Turn,
+    /// The number of the incarnation of the turn's node.
+    pub incarnation: u32,
     /// The virtual time.
     pub at: Duration,
+    /// The number of operations that the run has performed.
+    pub operations: u64,
+    /// The run's hash so far.
+    pub hash: u64,
     /// The number of the thread's latest event.
     pub event: u64,
     /// True in a simulation that another simulation has started.
@@ -49,17 +56,43 @@ pub struct Position {
 #[non_exhaustive]
 pub enum Signal<'a> {
     /// The thread reaches a probe, which may have the result of a condition and may have values.
-    Reached(u64, Option<bool>, Option<Reader<'a>>),
+    Reached(u64, Option<bool>, Option<Values<'a>>),
+    /// The thread is about to run code that may change the values of this probe.
+    Changing(u64, Values<'a>),
     /// The thread returns from the function or the closure that begins with this probe.
     Returned(u64),
     /// The thread starts a nested simulation, after the event with this number.
     Nesting(u64),
 }
 
-/// Passes each of a probe's values to a [`Printer`]. Call it through [`read`].
+/// The values of a probe.
+#[derive(Clone, Copy)]
+pub struct Values<'a> {
+    /// The names of the types whose fields lead to the values.
+    pub owners: Owners<'a>,
+    reader: Reader<'a>,
+}
+
+/// One value of a probe.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct Seen<'a> {
+    /// The name of the value's type.
+    pub type_name: &'static str,
+    /// The address of the value's first byte.
+    pub address: usize,
+    /// The value's size in bytes.
+    pub size: usize,
+    /// The value, if its type implements `Debug`.
+    pub value: Option<&'a dyn Debug>,
+}
+
+/// The names of some types.
+pub type Owners<'a> = &'a [&'static str];
+/// Passes each of a probe's values to a [`Printer`].
 pub type Reader<'a> = &'a dyn Fn(Printer<'_>);
-/// Receives the name of a value's type, and the value if that type implements `Debug`.
-pub type Printer<'a> = &'a dyn Fn(&'static str, Option<&dyn Debug>);
+/// Receives a value.
+pub type Printer<'a> = &'a dyn Fn(Seen<'_>);
 
 static LISTENER: OnceLock<fn(&Position, Signal<'_>)> = OnceLock::new();
 
@@ -73,13 +106,19 @@ pub fn turn() -> Option<Turn> {
     (mode() == Mode::Simulated).then(|| sim::with(Core::probe_position))?.map(|position| position.turn)
 }
 
-/// Reads a probe's values, and returns false if that panics. The values' `Debug` code runs as if it were outside the
-/// simulation, so it can neither use the run's locks nor fail the run.
-pub fn read(reader: Reader<'_>, printer: Printer<'_>) -> bool {
-    set_mode(Mode::Outside);
-    let result = catch_unwind(AssertUnwindSafe(|| reader(printer)));
-    set_mode(Mode::Simulated);
-    result.is_ok()
+/// Returns the time on the running thread's own clock, which may drift. Unlike `Instant::now`, this is not an operation.
+pub fn own_time() -> Duration {
+    Duration::from_nanos(sim::with(Core::clock_now))
+}
+
+impl Values<'_> {
+    /// Passes the values to `printer`, until reading one of them panics. Their `Debug` code runs as if it were outside the
+    /// simulation, so it can neither use the run's locks nor fail the run.
+    pub fn read(self, printer: Printer<'_>) {
+        set_mode(Mode::Outside);
+        let _ = catch_unwind(AssertUnwindSafe(|| (self.reader)(printer)));
+        set_mode(Mode::Simulated);
+    }
 }
 
 /// Reports that the thread reaches `probe`. Returns true, so that the call can precede a condition.
@@ -95,14 +134,70 @@ pub fn tested(probe: u64, holds: bool) -> bool {
 }
 
 /// Reports the result and the operands of a comparison, and returns the result.
-pub fn compared(probe: u64, holds: bool, operands: Reader<'_>) -> bool {
-    send(Signal::Reached(probe, Some(holds), Some(operands)));
+pub fn compared(probe: u64, holds: bool, reader: Reader<'_>) -> bool {
+    send(Signal::Reached(probe, Some(holds), Some(Values { owners: &[], reader })));
     holds
 }
 
-/// Reports some values.
-pub fn values(probe: u64, values: Reader<'_>) {
-    send(Signal::Reached(probe, None, Some(values)));
+/// Reports some values. Returns true, so that the call can precede a condition.
+pub fn values(probe: u64, owners: Owners<'_>, reader: Reader<'_>) -> bool {
+    send(Signal::Reached(probe, None, Some(Values { owners, reader })));
+    true
+}
+
+/// Reports some values before code that may change them.
+pub fn changing(probe: u64, owners: Owners<'_>, reader: Reader<'_>) {
+    send(Signal::Changing(probe, Values { owners, reader }));
+}
+
+/// Reports the value of a place that cannot be evaluated twice, and returns that place.
+pub fn reading<'a, T: ?Sized>(probe: u64, owners: Owners<'_>, place: &'a T, print: fn(&T, Printer<'_>)) -> &'a T {
+    values(probe, owners, &|printer| print(place, printer));
+    place
+}
+
+/// Reports the value of an assignment's target that cannot be evaluated twice: now, and when the result is dropped.
+pub fn writing<'a, T: ?Sized>(
+    probe: u64,
+    owners: Owners<'a>,
+    target: &'a mut T,
+    print: fn(&T, Printer<'_>),
+) -> Writing<'a, T> {
+    changing(probe, owners, &|printer| print(target, printer));
+    Writing { probe, owners, target, print }
+}
+
+/// Stands for the target of an assignment.
+pub struct Writing<'a, T: ?Sized> {
+    probe: u64,
+    owners: Owners<'a>,
+    target: &'a mut T,
+    print: fn(&T, Printer<'_>),
+}
+
+impl<T: ?Sized> Deref for Writing<'_, T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        self.target
+    }
+}
+
+impl<T: ?Sized> DerefMut for Writing<'_, T> {
+    fn deref_mut(&mut self) -> &mut T {
+        self.target
+    }
+}
+
+impl<T: ?Sized> Drop for Writing<'_, T> {
+    fn drop(&mut self) {
+        values(self.probe, self.owners, &|printer| (self.print)(self.target, printer));
+    }
+}
+
+/// Returns the name of the type `T`. A probe infers it from unreachable code, which borrows nothing.
+pub fn type_of<T: ?Sized>(_: Option<&T>) -> &'static str {
+    type_name::<T>()
 }
 
 /// Reports `probe` if the `?` operator will return early for `operand`, and returns that operand.
@@ -152,31 +247,60 @@ impl Drop for Entered {
     }
 }
 
+/// Wraps a value of any type, so that `print` can be called on it.
+pub fn value<T: ?Sized>(value: &T) -> Value<'_, T> {
+    Value(Unprintable(value))
+}
+
 /// A value of any type. If the type lacks `Debug`, a call of `print` resolves to [`Unprintable::print`] through `Deref`.
-pub struct Value<'a, T: ?Sized>(pub &'a T);
+pub struct Value<'a, T: ?Sized>(Unprintable<'a, T>);
 
 impl<T: Debug + ?Sized> Value<'_, T> {
     /// Passes the value to `printer`.
     pub fn print(&self, printer: Printer<'_>) {
-        printer(type_name::<T>(), Some(&self.0));
+        printer(Seen { value: Some(&self.0.0), ..self.0.seen() });
     }
 }
 
-impl<T: ?Sized> Deref for Value<'_, T> {
-    type Target = Unprintable;
+impl<'a, T: ?Sized> Deref for Value<'a, T> {
+    type Target = Unprintable<'a, T>;
 
-    fn deref(&self) -> &Unprintable {
-        &Unprintable
+    fn deref(&self) -> &Self::Target {
+        &self.0
     }
 }
 
-/// Stands for a value whose type does not implement `Debug`.
-pub struct Unprintable;
+impl<'a, T: ?Sized> Value<'a, &T> {
+    /// Returns what the reference points to. For any other type, the call resolves to [`Unprintable::referent`].
+    pub fn referent(&self) -> Value<'a, T> {
+        value(&**self.0.0)
+    }
+}
 
-impl Unprintable {
-    /// Tells `printer` that there is a value.
+impl<'a, T: ?Sized> Value<'a, &mut T> {
+    /// Returns what the reference points to.
+    pub fn referent(&self) -> Value<'a, T> {
+        value(&**self.0.0)
+    }
+}
+
+/// A value whose type may lack `Debug`.
+pub struct Unprintable<'a, T: ?Sized>(&'a T);
+
+impl<'a, T: ?Sized> Unprintable<'a, T> {
+    /// Tells `printer` where the value is.
     pub fn print(&self, printer: Printer<'_>) {
-        printer("", None);
+        printer(self.seen());
+    }
+
+    /// Returns the value itself, because it is not a reference.
+    pub fn referent(&self) -> Value<'a, T> {
+        value(self.0)
+    }
+
+    fn seen(&self) -> Seen<'a> {
+        let address = std::ptr::from_ref(self.0).addr();
+        Seen { type_name: type_name::<T>(), address, size: size_of_val(self.0), value: None }
     }
 }
 
@@ -209,10 +333,14 @@ impl Core {
     fn probe_position(&self) -> Option<Position> {
         let table = self.threads.try_borrow().ok()?;
         let thread = table.slots.get(self.running.slot() as usize)?;
-        let node = thread.host.or(thread.incarnation).map(|incarnation| incarnation.node);
+        let incarnation = thread.host.or(thread.incarnation);
+        let node = incarnation.map(|incarnation| incarnation.node);
         Some(Position {
             turn: Turn { thread: thread.serial, waits: thread.waits, node },
+            incarnation: incarnation.map_or(0, |incarnation| incarnation.number),
             at: Duration::from_nanos(self.now()),
+            operations: self.clock.operations(),
+            hash: self.recording.hash(),
             event: thread.latest_event,
             is_nested: !self.outer.is_empty(),
         })

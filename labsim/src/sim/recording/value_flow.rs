@@ -7,7 +7,7 @@
 //! |---|---|---|
 //! | `lock` | `lock`; `notifies`, if the thread notifies a `Condvar` before its next section | a critical section begins, or resumes after a wait |
 //! | `wait` | `waits_for`; `until_us`, if the wait has ended; `woken_by`, if a thread ended it | a thread sleeps, or blocks on anything but a lock |
-//! | `put`, `take` | `channel`, `type`, `variant` | a thread starts sending on a channel, or has received a message |
+//! | `put`, `take` | `channel`, `type`, `variant`; `is_unsent`, if the send has failed | a thread starts sending on a channel, or has received a message |
 //! | `encode`, `decode` | `digest` | labrpc converts a value to bytes, or back |
 //! | `load` | `digest` | a thread reads a file from its disk |
 //! | `call` | `digest`, `stack` | a thread sends a request |
@@ -149,13 +149,29 @@ impl Core {
         self.recording.value_flow.borrow_mut().as_mut()?.capture_stack()
     }
 
-    /// Records that the running thread puts `message` into the channel with this serial number, or takes it out.
+    /// Records that the running thread puts `message` into the channel with this serial number, or takes it out. Returns
+    /// the event's number.
     #[inline]
-    pub(crate) fn record_transfer<T>(&self, action: &'static str, channel: u32, message: &T, place: CallSite) {
-        if self.config.record {
-            let mut variant = VariantPosition(0);
-            std::mem::discriminant(message).hash(&mut variant);
-            self.record_untyped_transfer(action, channel, std::any::type_name::<T>(), variant.finish(), place);
+    pub(crate) fn record_transfer<T>(
+        &self,
+        action: &'static str,
+        channel: u32,
+        message: &T,
+        place: CallSite,
+    ) -> Option<u64> {
+        if !self.config.record {
+            return None;
+        }
+        let mut variant = VariantPosition(0);
+        std::mem::discriminant(message).hash(&mut variant);
+        self.record_untyped_transfer(action, channel, std::any::type_name::<T>(), variant.finish(), place)
+    }
+
+    /// Records that the send which began with the event `put` has failed.
+    #[cold]
+    pub(crate) fn record_unsent(&self, put: Option<u64>) {
+        if let Some(put) = put {
+            self.world.record.lock().amend(put, vec![("is_unsent", true.into())]);
         }
     }
 
@@ -167,10 +183,10 @@ impl Core {
         type_name: &'static str,
         variant: u64,
         place: CallSite,
-    ) {
+    ) -> Option<u64> {
         self.record_flow(action, place, &|_| {
             vec![("channel", channel.into()), ("type", type_name.into()), ("variant", variant.into())]
-        });
+        })
     }
 
     /// Records a `flow` event and returns its number, unless `place` is in provided code.

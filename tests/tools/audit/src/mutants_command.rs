@@ -151,6 +151,7 @@ fn measure_listings<'l>(
     std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let mut lengths = Vec::new();
     let mut found = 0;
+    let mut found_if_verbose = 0;
     let count = sample.len();
     let mut queue = VecDeque::from(sample);
     while let Some(drawn) = queue.pop_front() {
@@ -163,19 +164,24 @@ fn measure_listings<'l>(
                 "does not fail, and is replaced".to_owned()
             }
             Some(Listing { run, text: None, .. }) => format!("{run} has no listing"),
-            Some(Listing { run, text: Some(text), has_changed_line, .. }) => {
+            Some(Listing { run, text: Some(text), has_changed_line, has_it_if_verbose }) => {
                 let file = folder.join(format!("{name}.txt"));
                 std::fs::write(&file, &text).map_err(|error| format!("{}: {error}", file.display()))?;
                 lengths.push(text.lines().count());
                 found += usize::from(has_changed_line);
+                found_if_verbose += usize::from(has_it_if_verbose);
                 let verb = if has_changed_line { "contain" } else { "lack" };
-                format!("{run}: {} lines {verb} the change", text.lines().count())
+                let but = if has_it_if_verbose && !has_changed_line { ", which --verbose shows" } else { "" };
+                format!("{run}: {} lines {verb} the change{but}", text.lines().count())
             }
         };
         print(&format!("{name}  {}\n     {result}\n", drawn.mutant.title));
     }
     lengths.sort_unstable();
     let median = lengths.get(lengths.len() / 2).copied().unwrap_or_default();
-    print(&format!("{found} of {count} listings contain the change; the median listing has {median} lines\n"));
+    print(&format!(
+        "{found} of {count} listings contain the change, and {found_if_verbose} with --verbose; the median listing has \
+         {median} lines\n"
+    ));
     Ok(ExitCode::SUCCESS)
 }

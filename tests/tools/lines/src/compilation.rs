@@ -6,8 +6,8 @@ use std::process::{Command, Stdio};
 
 use plumbing::build_output::{Artifact, CompilerMessage, Diagnostic};
 use plumbing::cargo::{self, Program};
+use plumbing::listing_request::Request;
 
-use crate::request::Request;
 use crate::source::Sources;
 use crate::{copy, wrapper};
 
@@ -15,7 +15,7 @@ use crate::{copy, wrapper};
 const ATTEMPTS_MAX: usize = 24;
 /// A profile that compiles quickly, and that no student uses. Cargo then keeps this build of a crate and of its
 /// dependents apart from the ordinary one, and shares the framework between them.
-const PROFILE: [&str; 3] = ["codegen-units=254", "debug=false", "opt-level=0"];
+const PROFILE: [&str; 4] = ["codegen-units=254", "debug=false", "opt-level=0", "strip='debuginfo'"];
 
 /// Builds the copy, and returns the path of the program. Probes that do not compile are dropped from `sources`.
 pub(crate) fn build(request: &Request, sources: &mut Sources) -> Result<PathBuf, String> {
@@ -26,7 +26,8 @@ pub(crate) fn build(request: &Request, sources: &mut Sources) -> Result<PathBuf,
         let output = command.output().map_err(cargo::unstarted)?;
         let lines = output.stdout.split(|byte| *byte == b'\n');
         let artifacts = lines.clone().filter_map(|line| serde_json::from_slice::<Artifact>(line).ok());
-        let program = artifacts.rev().find_map(|artifact| artifact.executable);
+        let wanted = artifacts.filter(|artifact| artifact.profile.test == request.run.own_test.is_some());
+        let program = wanted.rev().find_map(|artifact| artifact.executable);
         if let Some(program) = program.filter(|_| output.status.success()) {
             return Ok(program);
         }
@@ -45,10 +46,19 @@ pub(crate) fn build(request: &Request, sources: &mut Sources) -> Result<PathBuf,
     ))
 }
 
+/// Cargo builds `lab` along with a student's own test, so this puts the ordinary `lab` back in its place.
+pub(crate) fn restore_lab(request: &Request) {
+    let _ = Program::LAB.build(&request.root).args(&request.build_options).stdin(Stdio::null()).output();
+}
+
 fn command(request: &Request, sources: &Sources) -> Result<Command, String> {
     let mut command = cargo::command();
-    command.current_dir(&request.root).arg("build").args(Program::PROBED.selection()).args(&request.build_options);
-    command.args(["--quiet", "--keep-going", "--message-format=json"]).stdin(Stdio::null());
+    match &request.run.own_test {
+        Some(test) => command.args(["test", "--no-run"]).args(&test.selection),
+        None => command.args(["build", "--keep-going"]).args(Program::PROBED.selection()),
+    };
+    command.current_dir(&request.root).arg("--features=tests/probed").args(&request.build_options);
+    command.args(["--quiet", "--message-format=json"]).stdin(Stdio::null());
 
     let chosen = request.build_options.windows(2).find(|pair| pair[0] == "--profile");
     let profile = chosen.map_or("dev", |pair| &pair[1]);
@@ -62,7 +72,7 @@ fn command(request: &Request, sources: &Sources) -> Result<Command, String> {
     Ok(command)
 }
 
-fn package_name(folder: &Path) -> Result<String, String> {
+pub(crate) fn package_name(folder: &Path) -> Result<String, String> {
     let path = folder.join("Cargo.toml");
     let text = std::fs::read_to_string(&path).unwrap_or_default();
     let manifest = text.parse::<toml_edit::DocumentMut>().ok();

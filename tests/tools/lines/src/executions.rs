@@ -2,11 +2,15 @@
 
 use std::path::Path;
 
-use crate::listing::{node_name, seconds};
+use plumbing::listing_request::Request;
+use probed::debug_text::CUT;
+use probed::protocol::{LinePlan, Search, Trace, probe_number};
+
+use crate::layout::{Table, next_step, seconds};
 use crate::notes::{Length, Notes};
 use crate::probe::{Index, Kind, Probe};
-use crate::protocol::{CUT, LinePlan, Recording, Trace};
-use crate::source::{Source, Sources, number_of};
+use crate::replay::Replay;
+use crate::source::{Source, Sources};
 
 /// How many of the first executions are listed, and as many of the last.
 const SHOWN: usize = 5;
@@ -42,7 +46,7 @@ impl Line {
         Ok(Self { file, named, listed })
     }
 
-    pub(crate) fn plan(&self, sources: &Sources, node: Option<u32>, is_verbose: bool) -> LinePlan {
+    fn plan(&self, sources: &Sources, node: Option<u32>, is_verbose: bool) -> LinePlan {
         let source = &sources.0[self.file];
         let own = Vec::from_iter(self.probes(source));
         let is_inside = |(index, probe): &(Index, &Probe)| {
@@ -54,13 +58,13 @@ impl Line {
         };
         let begins = |it: &&(Index, &Probe)| !it.1.kind.has_values() && !is_inside(it);
         let repeats = |it: &&(Index, &Probe)| it.1.callable == own[0].1.callable;
-        let number = |(index, _): &(Index, &Probe)| number_of(self.file, *index);
+        let number = |(index, _): &(Index, &Probe)| probe_number(self.file, *index);
         LinePlan {
             probes: own.iter().map(number).collect(),
             starting: own.iter().filter(begins).map(number).collect(),
             repeating: own.iter().filter(repeats).map(number).collect(),
             closures: own.iter().filter(|(_, it)| matches!(it.kind, Kind::Closure { .. })).map(number).collect(),
-            callable: number_of(self.file, own[0].1.callable),
+            callable: probe_number(self.file, own[0].1.callable),
             node,
             kept: if is_verbose { VERBOSE_SHOWN } else { SHOWN },
         }
@@ -72,11 +76,10 @@ impl Line {
 
     pub(crate) fn text(
         &self,
+        request: &Request,
         sources: &Sources,
-        plan: &LinePlan,
-        recording: &Recording,
-        nodes: &[String],
-        is_verbose: bool,
+        node: Option<u32>,
+        replays: &mut dyn Replay,
     ) -> Result<String, String> {
         let source = &sources.0[self.file];
         let Self { named, listed, .. } = *self;
@@ -88,46 +91,46 @@ impl Line {
             text += &format!("Line {named} continues this statement.\n");
         }
 
-        let length = if is_verbose { Length::Whole } else { Length::WithInputs };
-        let name_of = |trace: &Trace| node_name(nodes, trace.turn.node).to_owned();
-        let node_width = recording.traces.iter().map(|trace| name_of(trace).chars().count()).max().unwrap_or(0);
-        let thread_width = recording.traces.iter().map(|trace| trace.thread.chars().count()).max().unwrap_or(0);
-        let omitted = recording.executions - recording.traces.len() as u64;
-        for (position, trace) in recording.traces.iter().enumerate() {
-            if position == plan.kept && omitted > 0 {
-                text += &format!("{:>8}  {omitted} more\n", "..");
+        let plan = self.plan(sources, node, request.is_verbose);
+        let recording = replays.record(&Default::default(), Search::Line(plan.clone()))?;
+        let executions = &recording.executions;
+        let length = if request.is_verbose { Length::Whole } else { Length::WithInputs };
+        let mut table = Table::default();
+        for (position, trace) in executions.iter().enumerate() {
+            if position == executions.first.len() && executions.omitted > 0 {
+                table.add_gap(format!("{} more", executions.omitted));
             }
-            let time = seconds(trace.first.first().map(|hit| hit.at).unwrap_or_default());
-            let notes = notes_of(sources, trace, length);
-            let line = format!("{time:>8}  {:node_width$}  {:thread_width$}  {notes}", name_of(trace), trace.thread);
-            text += &format!("{}\n", line.replace(char::is_control, " ").trim_end());
+            let Some((first, last)) = trace.hits.iter().next().zip(trace.hits.iter().next_back()) else { continue };
+            table.add(first.at, &trace.actor, last.order, vec![notes_of(sources, trace, length)]);
         }
+        text += &table.text();
 
-        let scope = plan.node.map(|node| format!(" on {}", node_name(nodes, Some(node)))).unwrap_or_default();
-        let advice =
-            if omitted > 0 && !is_verbose { " Add --verbose to see more, or --server to narrow it." } else { "" };
-        text += &match recording.executions {
+        let scope = node.and_then(|node| request.nodes.get(node as usize)).map(|name| format!(" on {name}"));
+        let scope = scope.unwrap_or_default() + if request.run.hangs { " before the run was stopped" } else { "" };
+        let has_more = executions.omitted > 0 && !request.is_verbose;
+        let advice = if has_more { " Add --verbose to see more, or --server to narrow it." } else { "" };
+        text += &match executions.count() {
             0 if recording.ran_in_copy => format!("This line never ran{scope} in the run itself.\n"),
             0 => format!("This line never ran{scope}, except perhaps to build a view or during a panic.\n"),
             1 => format!("It ran once{scope}.\n"),
             count => format!("It ran {count} times{scope}.{advice}\n"),
         };
-        if recording.executions > 1 && !plan.closures.is_empty() {
+        if executions.count() > 1 && !plan.closures.is_empty() {
             text += "A call of its closure counts too, if it is in another turn.\n";
         }
         if recording.ran_in_copy {
             text += "It ran in a server that the test started from a copy of a disk. That is not listed.\n";
         }
-        Ok(text)
+        Ok(text + &table.last_number().map(|order| next_step(request, order)).unwrap_or_default())
     }
 }
 
 fn notes_of(sources: &Sources, trace: &Trace, length: Length) -> String {
     let mut notes = Notes::default();
-    let mut time = trace.first.first().map(|hit| seconds(hit.at));
-    for (position, hit) in trace.first.iter().chain(&trace.last).enumerate() {
+    let mut time = trace.hits.first.first().map(|hit| seconds(hit.at));
+    for (position, hit) in trace.hits.iter().enumerate() {
         let kind = &sources.probe(hit.probe).kind;
-        if position == trace.first.len() && trace.omitted > 0 {
+        if position == trace.hits.first.len() && trace.hits.omitted > 0 {
             notes.add_remark(CUT.to_owned());
         }
         // The line may wait before it has its values.
@@ -136,7 +139,7 @@ fn notes_of(sources: &Sources, trace: &Trace, length: Length) -> String {
         }
         // A step's remark is needed only if the step shares its line.
         if position > 0 || !matches!(kind, Kind::Step { .. } | Kind::Closure { .. }) {
-            notes.add(kind, hit, length);
+            notes.add(kind, hit, None, length);
         }
     }
     notes.text(length)

@@ -1,5 +1,5 @@
-//! Lists the lines of a student's code that a run executed, with their values. This is the second half of
-//! `lab why --lines` and `lab why --line`.
+//! Lists the lines of a student's code that a run executed, with their values and the origins of those values. This is
+//! the second half of `lab why --lines`, `--at`, `--line` and `--field`.
 //!
 //! The tests see a program only at its locks, messages and disk. To see more, this program inserts *probes* into a copy
 //! of the student's crates, builds that copy, and repeats the run. It lists nothing unless that run is the same as the
@@ -7,27 +7,33 @@
 //!
 //! | Module | Purpose |
 //! |---|---|
-//! | `request` | Defines what `lab` asks for |
 //! | `source`, `probe` | Describe a source file and its probes |
 //! | `insertion` | Decides where the probes go |
 //! | `copy` | Writes the copy, and remembers the probes that do not compile |
-//! | `compilation`, `wrapper` | Build the package `probed` from the copy |
-//! | `replay`, `protocol` | Run that program, with fewer probes if they change the run |
-//! | `listing`, `executions` | Format the result of `--lines` and of `--line` |
+//! | `compilation`, `wrapper` | Build a program from the copy, with the listener of the package `probed` |
+//! | `replay` | Runs that program, with fewer probes if they change the run |
+//! | `recorded` | Holds the turns that the replays have kept, and notes those that are still needed |
+//! | `origins` | Follows the values of a turn back to their writers |
+//! | `listing`, `executions`, `field` | Format the result of `--lines` and `--at`, of `--line`, and of `--field` |
+//! | `notes`, `layout` | Describe the values of one line, and fit them beside it |
 //!
-//! Boundary: This program knows neither Raft nor the record. `lab` chooses the turns, and names the student's files.
+//! Boundary: This program does not read the record. `lab` suggests the turns, and names the student's files.
 
 mod compilation;
 mod copy;
 mod executions;
+mod field;
 mod insertion;
+mod layout;
 mod listing;
 mod notes;
+mod origins;
 mod probe;
-mod protocol;
+mod recorded;
 mod replay;
-mod request;
 mod source;
+#[cfg(test)]
+mod tests;
 mod wrapper;
 
 use std::fs::{self, File};
@@ -35,9 +41,10 @@ use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 use std::process::ExitCode;
 
+use plumbing::listing_request::{Question, Request};
+
 use self::executions::Line;
-use self::protocol::Wanted;
-use self::request::{Question, Request};
+use self::replay::{Replay, Replays};
 use self::source::Sources;
 
 /// The exit code for an error, as in `lab`.
@@ -61,22 +68,25 @@ fn answer() -> Result<ExitCode, String> {
     let request = take_request(Path::new(&path))?;
     let _lock = lock(&request.folder)?;
     let mut sources = Sources::read(&request.root, &request.files)?;
-    let text = match &request.question {
-        Question::Turns(choice) => {
-            let turns = Vec::from_iter(choice.turns.iter().map(|chosen| chosen.turn));
-            let recording = replay::record(&request, &mut sources, Wanted::Turns { turns, copy: choice.copy })?;
-            listing::text(&sources, choice, &recording.traces, &request.nodes, request.is_verbose)
-        }
-        Question::Line { place, node } => {
-            let line = Line::find(&sources, &request.root, place)?;
-            let plan = line.plan(&sources, *node, request.is_verbose);
-            let recording = replay::record(&request, &mut sources, Wanted::Line(plan.clone()))?;
-            line.text(&sources, &plan, &recording, &request.nodes, request.is_verbose)?
-        }
-    };
+    if let Question::Line(place, _) = &request.question {
+        Line::find(&sources, &request.root, place)?; // A mistyped line need not wait for the build.
+    }
+    let mut replays = Replays::build(&request, &mut sources)?;
+    let text = text(&request, &sources, &mut replays)?;
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(format!("could not print the lines: {error}")),
         _ => Ok(request.exit_code.into()),
+    }
+}
+
+/// Answers the question of `request`.
+fn text(request: &Request, sources: &Sources, replays: &mut dyn Replay) -> Result<String, String> {
+    match &request.question {
+        Question::Line(place, node) => {
+            Line::find(sources, &request.root, place)?.text(request, sources, *node, replays)
+        }
+        Question::Field(name, node) => field::text(request, sources, (name, *node), replays),
+        Question::Failure(_) | Question::Call(_) | Question::At(_) => listing::text(request, sources, replays),
     }
 }
 

@@ -2,10 +2,12 @@
 
 use std::ops::Range;
 
+use probed::protocol::{Change, Meaning, Place};
+
 /// The position of a probe among those of its file. Probes are numbered in the order of the source.
 pub(crate) type Index = usize;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Probe {
     pub(crate) kind: Kind,
     /// The line on which the probe's code begins, counted from 1.
@@ -20,7 +22,7 @@ pub(crate) struct Probe {
     pub(crate) code: Range<usize>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Kind {
     /// A function is entered. It `matters` if it takes a `&mut`, has no result, or builds a struct such as a request. It
     /// `computes` if it is more than an accessor.
@@ -35,10 +37,12 @@ pub(crate) enum Kind {
         is_one_line: bool,
     },
     /// A statement, a match arm or an operand of `&&` or `||` begins. `lines` are its lines without those of nested
-    /// steps. `remark` says what happens, for when the step shares its line with an earlier one.
+    /// steps. `remark` says what happens, for when the step shares its line with an earlier one. A step `is_routine` if it
+    /// only takes a lock, begins a `loop` or writes output.
     Step {
         lines: Vec<usize>,
         remark: Option<String>,
+        is_routine: bool,
     },
     /// An iteration of a loop begins. The loop's last probe is `last`.
     Iteration {
@@ -58,8 +62,34 @@ pub(crate) enum Kind {
     },
     Values {
         role: Role,
-        labels: Vec<String>,
+        values: Vec<Named>,
     },
+}
+
+/// One of the values that a probe reports.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Named {
+    /// The value's expression or variable.
+    pub(crate) label: String,
+    pub(crate) place: Place,
+    /// For an input, the bytes that read it. Otherwise, the bytes that compute it.
+    pub(crate) codes: Vec<Range<usize>>,
+    /// The line that shows the value, if it is not the probe's.
+    pub(crate) line: Option<usize>,
+    pub(crate) showing: Showing,
+    /// True if the value is, or is in, a variable that a closure has captured.
+    pub(crate) is_captured: bool,
+}
+
+/// When a value is worth showing beside its line.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+pub(crate) enum Showing {
+    /// The code or another note already says it.
+    Never,
+    #[default]
+    AsUsual,
+    /// It is a part of an index.
+    Always,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -67,14 +97,53 @@ pub(crate) enum Role {
     Parameters,
     /// The variables and fields that a statement reads, just before it runs.
     Inputs,
-    /// The variables that a pattern or an assignment sets.
+    /// The variables that a pattern sets.
     Locals,
-    /// A field or an element that an assignment sets.
+    /// The variable that an assignment sets.
+    Variable,
+    /// The field or the element that an assignment sets.
     State,
+    /// The place that a call or a loop may change.
+    Changed(Change),
+    /// The fields of a struct literal, which `has_rest` if it ends with `..`.
+    Literal {
+        has_rest: bool,
+    },
+    /// An index that is more than arithmetic.
+    Index,
     Result,
 }
 
+impl Probe {
+    /// Returns what the probe's values stand for, unless it has none.
+    pub(crate) fn values(&self) -> Option<(Role, &[Named])> {
+        if let Kind::Values { role, values } = &self.kind { Some((*role, values)) } else { None }
+    }
+
+    /// Returns what the listener has to know about the probe.
+    pub(crate) fn meaning(&self) -> Meaning {
+        let Some((role, values)) = self.values() else {
+            return if self.kind.is_call() { Meaning::Enters } else { Meaning::Other };
+        };
+        let places = Vec::from_iter(values.iter().map(|value| value.place.clone()));
+        match role {
+            Role::Inputs => Meaning::Reads(places),
+            Role::Parameters | Role::Locals => Meaning::Binds,
+            Role::Variable | Role::State => Meaning::Assigns(places),
+            Role::Changed(change) => Meaning::MayChange(places, change),
+            Role::Literal { has_rest } => {
+                Meaning::Builds { fields: values.iter().map(|value| value.label.clone()).collect(), has_rest }
+            }
+            Role::Index | Role::Result => Meaning::Other,
+        }
+    }
+}
+
 impl Kind {
+    pub(crate) fn is_call(&self) -> bool {
+        matches!(self, Self::Function { .. } | Self::Closure { .. })
+    }
+
     /// Returns true if the probe encloses or reads an expression, which may keep it from compiling.
     pub(crate) fn has_values(&self) -> bool {
         matches!(self, Self::Condition { .. } | Self::Comparison { .. } | Self::Outcome { .. } | Self::Values { .. })

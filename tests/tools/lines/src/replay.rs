@@ -1,42 +1,165 @@
 //! Builds and runs the program with probes. If the probes change the run, it tries again with fewer of them.
 
-use std::fs;
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use plumbing::listing_request::{Request, Turn};
+use probed::protocol::{Detail, FOLDER_VARIABLE, Plan, Recording, Search, TypeDefinition};
+
 use crate::copy::Dropped;
-use crate::protocol::{Detail, Plan, Recording, Wanted};
-use crate::request::Request;
-use crate::source::Sources;
-use crate::{compilation, note, unwritable};
+use crate::probe::Probe;
+use crate::source::{Source, Sources};
+use crate::{compilation, note};
 
-/// Returns what the probes report in a run that is the same as the ordinary one.
-pub(crate) fn record(request: &Request, sources: &mut Sources, wanted: Wanted) -> Result<Recording, String> {
-    let dropped = Dropped::restore(request, sources);
-    let program = compilation::build(request, sources)?;
-    dropped.store(sources);
-    note_dropped(sources);
+/// The most lines of the program's error output that are quoted.
+const ERROR_LINES_MAX: usize = 3;
 
-    let attempt = |program: &Path, detail| run(request, program, wanted.clone(), detail);
-    if let Ok(recording) = attempt(&program, Detail::AllValues)? {
-        return Ok(recording);
-    }
-    if let Ok(recording) = attempt(&program, Detail::PlainValues)? {
-        note("note: formatting a value with `Debug` changes this run, so only integers and booleans are shown");
-        return Ok(recording);
+/// Repeats a run.
+pub(crate) trait Replay {
+    /// Returns what the probes report about `turns` and `search`, in a run that is the same as the ordinary one.
+    fn record(&mut self, turns: &BTreeSet<Turn>, search: Search) -> Result<Recording, String>;
+}
+
+pub(crate) struct Replays<'r> {
+    request: &'r Request,
+    sources: Sources,
+    program: PathBuf,
+    plan: Plan,
+}
+
+/// Why a replay is of no use.
+enum Mismatch {
+    Differs,
+    /// It has reached a limit that the ordinary run stays within. The text says which.
+    Limit(String),
+    /// Its process has failed. The text says how.
+    Crash(String),
+}
+
+impl<'r> Replays<'r> {
+    /// Builds the program. Probes that do not compile are dropped from `sources`.
+    pub(crate) fn build(request: &'r Request, sources: &mut Sources) -> Result<Self, String> {
+        let dropped = Dropped::restore(request, sources);
+        let program = compilation::build(request, sources);
+        if request.run.own_test.is_some() {
+            compilation::restore_lab(request);
+        }
+        let program = program?;
+        dropped.store(sources);
+        note_dropped(sources);
+        let crate_of = |source: &Source| compilation::package_name(&request.root.join(source.crate_folder()?)).ok();
+        Ok(Self::of_program(request, sources, program, &crate_of))
     }
 
-    for source in &mut sources.0 {
-        source.dropped.extend((0..source.probes.len()).filter(|index| source.probes[*index].kind.has_values()));
+    /// `program` is built from `sources`, and `crate_of` returns the name of a file's package.
+    pub(crate) fn of_program(
+        request: &'r Request,
+        sources: &Sources,
+        program: PathBuf,
+        crate_of: &dyn Fn(&Source) -> Option<String>,
+    ) -> Self {
+        let mut types = Vec::new();
+        for source in sources.0.iter().filter(|source| !source.types.is_empty()) {
+            let owner = crate_of(source).unwrap_or_default().replace('-', "_");
+            types.extend(source.types.iter().map(|it| TypeDefinition { owner: owner.clone(), ..it.clone() }));
+        }
+        let plan = Plan {
+            run: request.run.clone(),
+            probes: sources.0.iter().map(|source| source.probes.iter().map(Probe::meaning).collect()).collect(),
+            types,
+            turns: BTreeSet::new(),
+            search: Search::Nothing,
+            detail: Detail::All,
+        };
+        Self { request, sources: sources.clone(), program, plan }
     }
-    let recording = attempt(&compilation::build(request, sources)?, Detail::NoValues)?.map_err(|ending| {
-        format!(
-            "with probes, this run {ending}; check that it depends only on its seed with `cargo lab run TEST \
-             --check-determinism`, or use `cargo lab debug` instead"
-        )
-    })?;
-    note("note: the probes for values change this run, so only the lines are shown");
-    Ok(recording)
+
+    fn run(&self) -> Result<Result<Recording, Mismatch>, String> {
+        let Request { folder, run, .. } = self.request;
+        self.plan.store(folder)?;
+        let output = command(&self.program, folder).args(run.own_test.iter().flat_map(|test| &test.arguments)).output();
+        let output = output.map_err(|error| format!("cannot start {}: {error}", self.program.display()))?;
+        Ok(match Recording::take(folder) {
+            Ok(Recording { ending: Err(limit), .. }) => Err(Mismatch::Limit(limit)),
+            Ok(recording) if recording.ending == Ok(run.identity) && !recording.is_disturbed => Ok(recording),
+            Ok(_) => Err(Mismatch::Differs),
+            Err(_) => {
+                let errors = String::from_utf8_lossy(&output.stderr);
+                let lines = Vec::from_iter(errors.lines());
+                let end = lines[lines.len().saturating_sub(ERROR_LINES_MAX)..].iter().map(|line| format!("\n  {line}"));
+                Err(Mismatch::Crash(format!("({}){}", output.status, String::from_iter(end))))
+            }
+        })
+    }
+}
+
+impl Replay for Replays<'_> {
+    fn record(&mut self, turns: &BTreeSet<Turn>, search: Search) -> Result<Recording, String> {
+        self.plan.turns.clone_from(turns);
+        self.plan.search = search;
+        let mut latest = None;
+        loop {
+            let mismatch = match self.run()? {
+                Ok(recording) => {
+                    latest.iter().for_each(|mismatch| note_detail(mismatch, self.plan.detail));
+                    return Ok(recording);
+                }
+                Err(mismatch) => mismatch,
+            };
+            self.plan.detail = match self.plan.detail {
+                Detail::All => Detail::Plain,
+                Detail::Plain => {
+                    for Source { probes, dropped, .. } in &mut self.sources.0 {
+                        dropped.extend((0..probes.len()).filter(|index| probes[*index].kind.has_values()));
+                    }
+                    self.program = compilation::build(self.request, &mut self.sources)?;
+                    Detail::Nothing
+                }
+                Detail::Nothing => return Err(mismatch.error()),
+            };
+            latest = Some(mismatch);
+        }
+    }
+}
+
+impl Mismatch {
+    fn error(&self) -> String {
+        match self {
+            Self::Differs => {
+                "with probes, this run differs from the ordinary one; check that it depends only on its seed \
+                              with `cargo lab run TEST --check-determinism`, or use `cargo lab debug` instead"
+                    .to_owned()
+            }
+            Self::Limit(limit) => format!(
+                "probes make your code slower and its stack frames larger, so this run exceeds a limit; use `cargo lab \
+                 debug` instead\n  {limit}"
+            ),
+            Self::Crash(ending) => format!("the program with probes has failed {ending}"),
+        }
+    }
+}
+
+fn command(program: &Path, folder: &Path) -> Command {
+    // As for `lab`'s workers, `LAB_EMULATOR` runs a program that was built for another system.
+    let emulator = std::env::var_os("LAB_EMULATOR").filter(|emulator| !emulator.is_empty());
+    let mut command = Command::new(emulator.as_deref().unwrap_or(program.as_os_str()));
+    command.args(emulator.map(|_| program)).env(FOLDER_VARIABLE, folder).stdin(Stdio::null()).stdout(Stdio::null());
+    command
+}
+
+/// Says that a replay with more than this `detail` has ended in `mismatch`.
+fn note_detail(mismatch: &Mismatch, detail: Detail) {
+    let (culprit, rest) = match detail {
+        Detail::Nothing => ("reading the values", "only the lines are shown"),
+        _ => ("formatting a value with `Debug`", "only integers and booleans are shown"),
+    };
+    let effect = match mismatch {
+        Mismatch::Differs => "changes this run",
+        Mismatch::Limit(_) => "makes this run exceed a limit",
+        Mismatch::Crash(_) => "makes the program with probes fail",
+    };
+    note(&format!("note: {culprit} {effect}, so {rest}"));
 }
 
 fn note_dropped(sources: &Sources) {
@@ -49,29 +172,4 @@ fn note_dropped(sources: &Sources) {
             "note: the compiler rejects {count} of {all} probes, so a few lines such as {place} lack their values"
         ));
     }
-}
-
-/// Runs `program`. The inner error says how the run differs from the ordinary one.
-fn run(request: &Request, program: &Path, wanted: Wanted, detail: Detail) -> Result<Result<Recording, String>, String> {
-    let plan = Plan { run: request.run.clone(), prints: request.prints, wanted, detail };
-    let input = request.folder.join("plan.json");
-    let output = request.folder.join("recording.json");
-    let _ = fs::remove_file(&output);
-    let plan = serde_json::to_vec(&plan).expect("plain data is valid JSON");
-    fs::write(&input, plan).map_err(|error| unwritable(&input, &error))?;
-
-    // As for `lab`'s workers, `LAB_EMULATOR` runs a program that was built for another system.
-    let emulator = std::env::var_os("LAB_EMULATOR").filter(|emulator| !emulator.is_empty());
-    let mut command = Command::new(emulator.as_deref().unwrap_or(program.as_os_str()));
-    command.args(emulator.map(|_| program)).args([&input, &output]);
-    let status = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
-    let status = status.map_err(|error| format!("cannot start {}: {error}", program.display()))?;
-
-    let recording = fs::read(&output).ok().and_then(|bytes| serde_json::from_slice::<Recording>(&bytes).ok());
-    let _ = [input, output].map(fs::remove_file);
-    Ok(match recording {
-        Some(recording) if recording.identity == request.identity => Ok(recording),
-        Some(_) => Err("differs from the ordinary one".to_owned()),
-        None => Err(format!("does not finish ({status})")),
-    })
 }

@@ -4,17 +4,24 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
 
+use plumbing::build_output::normalized;
+use probed::protocol::{Point, TypeDefinition, probe_number, probe_position};
+
 use crate::insertion::{self, Edit};
 use crate::probe::{Index, Probe};
 
 /// The student's files. A probe's number consists of its file's position here, and of its [`Index`].
+#[derive(Clone)]
 pub(crate) struct Sources(pub(crate) Vec<Source>);
 
+#[derive(Clone)]
 pub(crate) struct Source {
     /// The path from the root of the workspace.
     pub(crate) path: String,
     pub(crate) text: String,
     pub(crate) probes: Vec<Probe>,
+    /// The types that the file defines, without the name of their crate.
+    pub(crate) types: Vec<TypeDefinition>,
     edits: Vec<Edit>,
     /// Each line without its indentation and its trailing comment.
     lines: Vec<String>,
@@ -29,18 +36,14 @@ pub(crate) struct Probed {
     insertions: Vec<(Range<usize>, Index)>,
 }
 
-pub(crate) fn number_of(file: usize, index: Index) -> u64 {
-    (file as u64) << 32 | index as u64
-}
-
 /// Returns the position of the file that contains `probe`.
 pub(crate) fn file_number(probe: u64) -> usize {
-    (probe >> 32) as usize
+    probe_position(probe).0
 }
 
 /// Returns the number of the probe with this `index` in the file that contains `probe`.
 pub(crate) fn in_same_file(probe: u64, index: Index) -> u64 {
-    number_of(file_number(probe), index)
+    probe_number(file_number(probe), index)
 }
 
 impl Sources {
@@ -59,7 +62,21 @@ impl Sources {
     }
 
     pub(crate) fn probe(&self, probe: u64) -> &Probe {
-        &self.file_of(probe).probes[probe as u32 as Index]
+        &self.file_of(probe).probes[probe_position(probe).1]
+    }
+
+    /// Returns the file and the line of the write at `point`, as a listing shows them.
+    pub(crate) fn place_of_write(&self, point: Point) -> String {
+        let probe = self.probe(point.probe);
+        let line = probe.values().and_then(|(_, values)| values.get(point.position)?.line).unwrap_or(probe.line);
+        format!("{}:{line}", self.short_name(self.file_of(point.probe)))
+    }
+
+    /// Returns the position of the file and the line at a `place` such as `raft/src/lib.rs:12:5`.
+    pub(crate) fn locate(&self, place: &str) -> Option<(usize, usize)> {
+        let mut parts = place.split(':');
+        let path = normalized(Path::new(parts.next()?));
+        Some((self.0.iter().position(|source| path == Path::new(&source.path))?, parts.next()?.parse().ok()?))
     }
 
     /// Returns the shortest end of the path of `source` that identifies it.
@@ -74,8 +91,16 @@ impl Source {
     /// Parses the `text` of the file with this position, and places its probes. Returns `None` if it cannot be parsed.
     pub(crate) fn new(position: usize, path: &str, text: &str) -> Option<Self> {
         let text = text.trim_start_matches('\u{feff}');
-        let insertion::Placed { probes, edits, lines } = insertion::place(position, text)?;
-        Some(Self { path: path.to_owned(), text: text.to_owned(), probes, edits, lines, dropped: BTreeSet::new() })
+        let insertion::Placed { probes, types, edits, lines } = insertion::place(position, text)?;
+        Some(Self {
+            path: path.to_owned(),
+            text: text.to_owned(),
+            probes,
+            types,
+            edits,
+            lines,
+            dropped: BTreeSet::new(),
+        })
     }
 
     /// Returns the folder of the file's crate.

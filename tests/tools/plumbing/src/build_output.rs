@@ -6,7 +6,7 @@
 //! function's logic.
 
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use serde::Deserialize;
 
@@ -117,7 +117,7 @@ struct Expansion {
 impl Span {
     /// Returns the position of this span in a file, or else that of the macro call which it comes from.
     pub fn position_in(&self, path: &str) -> Option<usize> {
-        if self.file_name.ends_with(path) {
+        if normalized(&self.file_name).ends_with(path) {
             Some(self.byte_start)
         } else {
             self.expansion.as_ref()?.span.position_in(path)
@@ -125,11 +125,31 @@ impl Span {
     }
 }
 
+/// Resolves each `.` and `..` in `path`, without looking at any file. The compiler keeps those of a `#[path]` attribute.
+pub fn normalized(path: &Path) -> PathBuf {
+    let mut normal = PathBuf::new();
+    for part in path.components() {
+        match part {
+            Component::ParentDir if normal.file_name().is_some() => _ = normal.pop(),
+            Component::CurDir => {}
+            _ => normal.push(part),
+        }
+    }
+    normal
+}
+
 #[cfg(test)]
 mod tests {
     use std::fs;
 
     use super::*;
+
+    #[test]
+    fn a_span_is_found_in_a_file_that_a_path_attribute_names() {
+        let span =
+            Span { file_name: "copy/raft/src/a/../b.rs".into(), byte_start: 7, is_primary: true, expansion: None };
+        assert_eq!([span.position_in("raft/src/b.rs"), span.position_in("raft/src/a/b.rs")], [Some(7), None]);
+    }
 
     #[test]
     fn the_profile_is_found_in_any_layout() {

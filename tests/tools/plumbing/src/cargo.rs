@@ -26,7 +26,7 @@ impl Program {
     /// The program that implements `lab why --lines` and `lab why --line`.
     pub const LINES: Self = Self { folder: "tests/tools/lines", package: "lines", binary: "lab-lines" };
     /// The program that [`LINES`](Self::LINES) builds from a copy of the student's code with probes.
-    pub const PROBED: Self = Self { folder: "tests/tools/probed", package: "probed", binary: "lab-probed" };
+    pub const PROBED: Self = Self { folder: "tests", package: "tests", binary: "lab-probed" };
     /// The program that implements `lab grade`.
     pub const GRADER: Self = Self { folder: "tests/tools/grader", package: "grader", binary: "lab-grader" };
     /// The program that implements the maintainers' commands, such as `lab bugs`.

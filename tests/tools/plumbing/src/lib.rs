@@ -7,6 +7,7 @@
 //! | [`build_progress`] | Shows a build's progress on a single line |
 //! | [`commands`] | Lists the subcommands of `lab` and the binary that implements each one |
 //! | [`launch`] | Starts the program that implements a command, even if the student's code does not compile |
+//! | [`listing_request`] | Defines what `lab why` asks of the program that lists lines |
 //! | [`file_digest`] | Computes the digest of a file that was handed out |
 //! | [`output_file`] | Replaces a file atomically, and checks a path that the user has named |
 //! | [`signals`] | Catches termination signals |
@@ -22,6 +23,7 @@ pub mod cargo;
 pub mod commands;
 pub mod file_digest;
 pub mod launch;
+pub mod listing_request;
 pub mod output_file;
 pub mod process_status;
 pub mod run_json;

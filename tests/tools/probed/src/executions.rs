@@ -1,17 +1,18 @@
 //! Divides the hits of one line into executions, and keeps the first and the latest ones.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
+
+use plumbing::listing_request::Turn;
 
 use crate::listener::new_trace;
-use crate::protocol::{Hit, LinePlan, Trace, Turn};
+use crate::protocol::{Ends, Hit, LinePlan, Trace};
 
 /// How many hits are kept from the start of an execution, and as many from its end. A closure may be called many times.
 const HITS_KEPT: usize = 32;
 
+#[derive(Default)]
 pub(crate) struct Executions {
-    /// The first executions, followed by the latest ones.
-    pub(crate) traces: VecDeque<Trace>,
-    pub(crate) count: u64,
+    pub(crate) traces: Ends<Trace>,
     pub(crate) ran_in_copy: bool,
     /// For each thread, the unfinished calls of the line's function, each with its latest execution.
     calls: BTreeMap<u32, Vec<Option<Open>>>,
@@ -27,10 +28,6 @@ struct Open {
 }
 
 impl Executions {
-    pub(crate) const fn new() -> Self {
-        Self { traces: VecDeque::new(), count: 0, ran_in_copy: false, calls: BTreeMap::new() }
-    }
-
     /// Notes that `thread` calls the line's function.
     pub(crate) fn enter(&mut self, thread: u32) {
         self.calls.entry(thread).or_default().push(None);
@@ -55,24 +52,21 @@ impl Executions {
                 || line.closures.contains(&hit.probe) && open.turn != turn
         });
         let open = latest.get_or_insert_with(|| {
-            self.count += 1;
-            self.traces.push_back(new_trace(turn, false));
-            if self.traces.len() > 2 * line.kept {
-                self.traces.remove(line.kept);
-            }
-            Open { position: self.count - 1, turn, probes: Vec::new() }
+            self.traces.push(new_trace(turn, hit.at), line.kept);
+            Open { position: self.traces.count() - 1, turn, probes: Vec::new() }
         });
         open.turn = turn;
         if !open.probes.contains(&hit.probe) {
             open.probes.push(hit.probe);
         }
 
-        let removed = self.count - self.traces.len() as u64;
-        let position = match open.position {
-            early if early < line.kept as u64 => early,
-            late if late >= line.kept as u64 + removed => late - removed,
-            _ => return,
+        let Ends { first, omitted, last } = &mut self.traces;
+        let trace = match open.position.checked_sub(first.len() as u64) {
+            None => first.get_mut(open.position as usize),
+            Some(later) => later.checked_sub(*omitted).and_then(|position| last.get_mut(position as usize)),
         };
-        self.traces[position as usize].push(hit, HITS_KEPT);
+        if let Some(trace) = trace {
+            trace.hits.push(hit, HITS_KEPT);
+        }
     }
 }

@@ -1,145 +1,194 @@
 //! Keeps the probe hits that a plan asks for. Its memory does not grow with the length of the run.
 
-use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use labsim::line_probes::{self, Position, Signal};
+use labsim::node::Node;
+use parking_lot::Mutex;
+use plumbing::listing_request::{DiskCopy, Identity, Turn};
 
 use crate::executions::Executions;
-use crate::protocol::{Detail, DiskCopy, Hit, Recording, Trace, Turn, Wanted};
-use crate::value_text::texts;
+use crate::ledger::Life;
+use crate::observation::{Observer, Visit};
+use crate::protocol::{Actor, Ends, Hit, LinePlan, Meaning, Plan, Point, Recording, Search, Trace, probe_position};
 
 /// How many hits are kept from the start of a turn, and as many from its end.
 const HITS_KEPT: usize = 20_000;
-/// The most threads that are followed in a server which is started from a copy of a disk.
-const COPY_THREADS_MAX: usize = 64;
+/// The number of hits after its last operation at which a run that hangs is stopped.
+const HANG_HITS: u64 = 200_000;
+/// The most turns that are found in a server which is started from a copy of a disk.
+const COPY_TURNS_MAX: usize = 64;
 
-static PLAN: OnceLock<(Wanted, Detail)> = OnceLock::new();
-static KEPT: Mutex<Kept> = Mutex::new(Kept::new());
+static LISTENER: Mutex<Option<Listener>> = Mutex::new(None);
 
-struct Kept {
-    traces: VecDeque<Trace>,
-    /// The number of hits that were wanted so far.
+struct Listener {
+    plan: &'static Plan,
+    /// The simulation and the serial number of each thread with a turn in the plan.
+    threads: BTreeSet<(u32, u32)>,
+    observer: Observer,
+    /// The number of all hits so far.
     hits: u64,
+    /// The number of hits since a run that hangs has performed its last operation.
+    hang_hits: u64,
+    /// The number of nested simulations so far, and the event after which the latest one has begun.
+    copies: u32,
+    copy_event: u64,
+    traces: BTreeMap<Turn, Trace>,
+    found: Vec<Turn>,
     executions: Executions,
-    nested: Nested,
 }
 
-/// What to do with the hits of the current nested simulation.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Nested {
-    Ignore,
-    /// Its first wanted hit replaces what is kept of earlier ones.
-    Replace,
-    Add,
-}
-
-pub(crate) fn install(wanted: Wanted, detail: Detail) {
-    PLAN.get_or_init(|| (wanted, detail));
+pub(crate) fn install(plan: &'static Plan) {
+    *LISTENER.lock() = Some(Listener {
+        plan,
+        threads: plan.turns.iter().map(|turn| (turn.copy, turn.thread)).collect(),
+        observer: Observer::new(plan),
+        hits: 0,
+        hang_hits: 0,
+        copies: 0,
+        copy_event: 0,
+        traces: BTreeMap::new(),
+        found: Vec::new(),
+        executions: Executions::default(),
+    });
     line_probes::listen(hear);
 }
 
-pub(crate) fn finish(identity: String) -> Recording {
-    // A thread that the simulator has abandoned may hold the lock. Such a run differs from the ordinary one anyway.
-    let kept = KEPT.try_lock().map_or(Kept::new(), |mut kept| std::mem::replace(&mut *kept, Kept::new()));
-    let Executions { traces, count: executions, ran_in_copy, .. } = kept.executions;
-    Recording { identity, traces: kept.traces.into_iter().chain(traces).collect(), executions, ran_in_copy }
-}
-
-fn kept() -> MutexGuard<'static, Kept> {
-    KEPT.lock().unwrap_or_else(PoisonError::into_inner)
+pub(crate) fn finish(ending: Result<Identity, String>) -> Recording {
+    // A thread that the simulator has abandoned may hold the lock. Such a run has an error as its ending.
+    match LISTENER.try_lock().and_then(|mut listener| listener.take()) {
+        Some(listener) => listener.into_recording(ending),
+        None => Recording {
+            ending: ending.and(Err("a thread is stuck in a probe".to_owned())),
+            is_disturbed: false,
+            traces: Vec::new(),
+            found: Vec::new(),
+            executions: Ends::default(),
+            ran_in_copy: false,
+            fields: Vec::new(),
+        },
+    }
 }
 
 fn hear(position: &Position, signal: Signal<'_>) {
-    let Some((wanted, detail)) = PLAN.get() else { return };
-    let line_probes::Turn { thread, waits, node, .. } = position.turn;
-    let turn = Turn { thread, waits, node: node.map(|node| node.0) };
-    // The values are read before the lock is taken, because their `Debug` code may never return.
-    let hit = || hit_of(position, signal, *detail);
-    match (wanted, signal) {
-        (Wanted::Turns { copy, .. }, Signal::Nesting(event)) => {
-            let is_earlier = copy.is_some_and(|copy| event < copy.event);
-            kept().nested = if is_earlier { Nested::Replace } else { Nested::Ignore };
-        }
-        (Wanted::Turns { copy: Some(DiskCopy { server, .. }), .. }, _)
-            if position.is_nested && turn.node == Some(*server) && kept().nested != Nested::Ignore =>
-        {
-            hit().into_iter().for_each(|hit| kept().add_to_copy(turn, hit));
-        }
-        (Wanted::Line(line), Signal::Reached(probe, ..)) if position.is_nested && line.probes.contains(&probe) => {
-            kept().executions.ran_in_copy |= line.node.is_none();
-        }
-        _ if position.is_nested => {}
-        (Wanted::Turns { turns, .. }, _) if turns.contains(&turn) => {
-            hit().into_iter().for_each(|hit| kept().add_to_turn(turn, false, hit));
-        }
-        (Wanted::Line(line), _) if line.node.is_some_and(|node| turn.node != Some(node)) => {}
-        (Wanted::Line(line), Signal::Returned(probe)) if probe == line.callable => kept().executions.leave(thread),
-        (Wanted::Line(line), Signal::Reached(probe, ..)) => {
-            if probe == line.callable {
-                kept().executions.enter(thread);
+    let mut listener = LISTENER.lock();
+    listener.iter_mut().for_each(|listener| listener.hear(position, signal));
+    if let Some(listener) = listener.take_if(|listener| listener.hang_hits == HANG_HITS) {
+        let identity = Identity { hash: position.hash, operations: position.operations, fails: true };
+        crate::exit_with(&listener.into_recording(Ok(identity)));
+    }
+}
+
+impl Listener {
+    fn hear(&mut self, position: &Position, signal: Signal<'_>) {
+        let probe = match signal {
+            Signal::Reached(probe, ..) | Signal::Changing(probe, _) | Signal::Returned(probe) => probe,
+            Signal::Nesting(event) => {
+                self.copies += 1;
+                return self.copy_event = event;
             }
-            if line.probes.contains(&probe) {
-                hit().into_iter().for_each(|hit| kept().executions.add(line, turn, hit));
-            }
-        }
-        _ => {}
-    }
-}
-
-fn hit_of(position: &Position, signal: Signal<'_>, detail: Detail) -> Option<Hit> {
-    let hit = |probe| Hit { probe, at: position.at, event: position.event, ..Hit::default() };
-    match signal {
-        Signal::Reached(probe, holds, reader) => {
-            Some(Hit { holds, values: reader.map(|reader| texts(reader, detail)).unwrap_or_default(), ..hit(probe) })
-        }
-        Signal::Returned(probe) => Some(Hit { is_return: true, ..hit(probe) }),
-        _ => None,
-    }
-}
-
-pub(crate) fn new_trace(turn: Turn, is_of_copy: bool) -> Trace {
-    let thread = labsim::thread::current().name().to_owned();
-    Trace { turn, is_of_copy, thread, first: Vec::new(), omitted: 0, last: VecDeque::new() }
-}
-
-impl Kept {
-    const fn new() -> Self {
-        Self { traces: VecDeque::new(), hits: 0, executions: Executions::new(), nested: Nested::Ignore }
-    }
-
-    fn add_to_copy(&mut self, turn: Turn, hit: Hit) {
-        if std::mem::replace(&mut self.nested, Nested::Add) == Nested::Replace {
-            self.traces.retain(|trace| !trace.is_of_copy);
-        }
-        let mut of_copy = self.traces.iter().filter(|trace| trace.is_of_copy);
-        if of_copy.clone().count() < COPY_THREADS_MAX || of_copy.any(|trace| trace.turn == turn) {
-            self.add_to_turn(turn, true, hit);
-        }
-    }
-
-    fn add_to_turn(&mut self, turn: Turn, is_of_copy: bool, hit: Hit) {
+            _ => return,
+        };
         self.hits += 1;
-        let hit = Hit { order: self.hits, ..hit };
-        let known = self.traces.iter().position(|trace| (trace.turn, trace.is_of_copy) == (turn, is_of_copy));
-        let position = known.unwrap_or_else(|| {
-            self.traces.push_back(new_trace(turn, is_of_copy));
-            self.traces.len() - 1
-        });
-        self.traces[position].push(hit, HITS_KEPT);
+        let line_probes::Turn { thread, waits, node, .. } = position.turn;
+        let copy = if position.is_nested { self.copies } else { 0 };
+        let turn = Turn { copy, thread, waits, node: node.map(|node| node.0) };
+        self.search(position, turn);
+
+        let has_variables = self.threads.contains(&(copy, thread));
+        let is_in_plan = has_variables && self.plan.turns.contains(&turn);
+        let line = self.follow_line(turn, probe, signal);
+        let visit = Visit {
+            point: Point { turn, order: self.hits, probe, position: 0, at: position.at },
+            life: Life { copy, node: turn.node, incarnation: position.incarnation },
+            is_kept: is_in_plan || line.is_some(),
+            has_variables,
+        };
+        let (file, index) = probe_position(probe);
+        let meaning = &self.plan.probes[file][index];
+        let mut hit = Hit { probe, order: self.hits, at: position.at, event: position.event, ..Hit::default() };
+        match signal {
+            Signal::Changing(_, values) => return self.observer.begin_change(visit, meaning, values),
+            Signal::Reached(..) if matches!(meaning, Meaning::Enters) => self.observer.enter(visit),
+            Signal::Reached(_, holds, values) => {
+                hit.holds = holds;
+                hit.values = values.map(|values| self.observer.observe(visit, meaning, values)).unwrap_or_default();
+            }
+            _ => {
+                hit.is_return = true;
+                self.observer.leave(visit);
+            }
+        }
+        if let Some(line) = line {
+            self.executions.add(line, turn, hit);
+        } else if is_in_plan {
+            self.traces.entry(turn).or_insert_with(|| new_trace(turn, position.at)).hits.push(hit, HITS_KEPT);
+        }
+    }
+
+    /// Notes `turn` if the plan looks for it.
+    fn search(&mut self, position: &Position, turn: Turn) {
+        let run = &self.plan.run;
+        let is_hanging = run.hangs && turn.copy == 0 && position.operations >= run.identity.operations;
+        self.hang_hits += u64::from(is_hanging);
+        let is_found = match self.plan.search {
+            Search::Nothing => is_hanging,
+            Search::Hit(order) => order == self.hits,
+            Search::Copy(DiskCopy { event, server, .. }) => {
+                turn.copy != 0 && turn.node == Some(server) && self.copy_event < event
+            }
+            Search::Line(_) | Search::Field(_) => false,
+        };
+        if is_found && self.found.last() != Some(&turn) {
+            self.found.retain(|other| other.copy == turn.copy);
+            if self.found.len() == COPY_TURNS_MAX {
+                self.found.pop();
+            }
+            self.found.push(turn);
+        }
+    }
+
+    /// Returns the line that the plan looks for, if `signal` is a part of one of its executions.
+    fn follow_line(&mut self, turn: Turn, probe: u64, signal: Signal<'_>) -> Option<&'static LinePlan> {
+        let Search::Line(line) = &self.plan.search else { return None };
+        let is_own = line.probes.contains(&probe);
+        if turn.copy != 0 {
+            self.executions.ran_in_copy |= is_own && line.node.is_none();
+            return None;
+        }
+        if line.node.is_some_and(|node| turn.node != Some(node)) {
+            return None;
+        }
+        let is_return = matches!(signal, Signal::Returned(_));
+        match probe == line.callable {
+            true if is_return => self.executions.leave(turn.thread),
+            true => self.executions.enter(turn.thread),
+            false => {}
+        }
+        (is_own && !is_return).then_some(line)
+    }
+
+    fn into_recording(self, ending: Result<Identity, String>) -> Recording {
+        Recording {
+            ending,
+            is_disturbed: self.observer.formatter.is_disturbing,
+            traces: self.traces.into_values().collect(),
+            found: self.found,
+            executions: self.executions.traces,
+            ran_in_copy: self.executions.ran_in_copy,
+            fields: self.observer.field_log.types,
+        }
     }
 }
 
-impl Trace {
-    /// Adds `hit`, and keeps only the `kept` first hits and as many of the last.
-    pub(crate) fn push(&mut self, hit: Hit, kept: usize) {
-        if self.first.len() < kept {
-            return self.first.push(hit);
-        }
-        self.last.push_back(hit);
-        if self.last.len() > kept {
-            self.last.pop_front();
-            self.omitted += 1;
-        }
-    }
+/// Describes the running thread, whose turn this is. `at` is the current time.
+pub(crate) fn new_trace(turn: Turn, at: Duration) -> Trace {
+    let clock_ahead_us = line_probes::own_time().as_micros() as i64 - at.as_micros() as i64;
+    Trace { turn, actor: actor(), clock_ahead_us, hits: Ends::default() }
+}
+
+pub(crate) fn actor() -> Actor {
+    let node = Node::current().map(|node| node.name().to_string());
+    Actor { node, thread: labsim::thread::current().name().to_owned() }
 }

@@ -1,72 +1,116 @@
-//! Formats the values of a probe.
+//! Formats the values of a probe, within limits that keep a replay's time proportional to the run's.
 
-use std::cell::RefCell;
 use std::fmt::{self, Debug, Write};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 
-use labsim::line_probes::{Reader, read};
+use crate::debug_text::{CUT, cut, shortened};
+use crate::protocol::Detail;
+use crate::type_names::Type;
 
-use crate::protocol::{CUT, Detail};
+/// The most bytes of a value's text outside the turns that are kept, and inside them.
+const BYTES_MAX: usize = 1 << 10;
+const KEPT_BYTES_MAX: usize = 1 << 20;
+/// The most bytes of all texts inside those turns. Later texts get the smaller limit.
+const TOTAL_BYTES_MAX: usize = 16 << 20;
+/// The most characters of a value in a recording.
+pub(crate) const CHARS_MAX: usize = 300;
 
-/// The most characters of a value. Formatting stops there, so a long log costs no more than a short one.
-const CHARS_MAX: usize = 200;
-/// The ends of the names of types whose text says nothing about the line that uses them, and the crates that define them.
-const HANDLES: [&str; 9] =
-    ["Guard", "Mutex", "RwLock", "Condvar", "Sender", "Receiver", "ClientEnd", "Responder", "Disk"];
-const LIBRARIES: [&str; 6] = ["std", "core", "labsim", "labrpc", "lock_api", "crossbeam_channel"];
-const PLAIN_TYPES: [&str; 13] =
-    ["bool", "u8", "u16", "u32", "u64", "u128", "usize", "i8", "i16", "i32", "i64", "i128", "isize"];
+/// What `Debug` makes of a value.
+#[derive(Clone, Default)]
+pub(crate) enum Text {
+    Whole(Arc<str>),
+    /// The start of a text that is too long.
+    Start(Arc<str>),
+    /// The value was not formatted, or cannot be shown.
+    #[default]
+    Absent,
+}
 
-/// Returns the text of each value that `reader` has, or `None` for one that cannot be shown.
-pub(crate) fn texts(reader: Reader<'_>, detail: Detail) -> Vec<Option<String>> {
-    let texts = RefCell::new(Vec::new());
-    let print = |type_name: &'static str, value: Option<&dyn Debug>| {
-        let is_wanted = match detail {
-            Detail::AllValues => !has_handle(type_name),
-            Detail::PlainValues => PLAIN_TYPES.contains(&type_name.trim_start_matches('&')),
-            Detail::NoValues => false,
+pub(crate) struct Formatter {
+    detail: Detail,
+    total_bytes: usize,
+    /// True if formatting a value twice has given two different texts.
+    pub(crate) is_disturbing: bool,
+}
+
+impl Text {
+    pub(crate) fn whole(&self) -> Option<&str> {
+        if let Self::Whole(text) = self { Some(text) } else { None }
+    }
+
+    /// Returns `None` if it is unknown whether the two texts are equal.
+    pub(crate) fn equals(&self, other: &Self) -> Option<bool> {
+        match (self, other) {
+            (Self::Whole(own), Self::Whole(other)) => Some(own == other),
+            (Self::Whole(own) | Self::Start(own), Self::Whole(other) | Self::Start(other)) => {
+                (!own.starts_with(&**other) && !other.starts_with(&**own)).then_some(false)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the text for a recording.
+    pub(crate) fn shown(&self) -> Option<String> {
+        match self {
+            Self::Whole(text) => Some(shortened(text, CHARS_MAX)),
+            Self::Start(text) => Some(cut(&format!("{text}{CUT}"), CHARS_MAX)),
+            Self::Absent => None,
+        }
+    }
+}
+
+impl Formatter {
+    pub(crate) fn new(detail: Detail) -> Self {
+        Self { detail, total_bytes: 0, is_disturbing: false }
+    }
+
+    /// Formats `value`, which has the type `kind`. It `is_kept` if it belongs to a turn that is kept.
+    pub(crate) fn text(&mut self, value: Option<&dyn Debug>, kind: &Type, is_kept: bool) -> Text {
+        let is_wanted = match self.detail {
+            Detail::All => !kind.is_handle,
+            Detail::Plain => kind.is_plain,
+            Detail::Nothing => false,
         };
-        let text = value.filter(|_| is_wanted).and_then(text_of);
-        texts.borrow_mut().push(text);
-    };
-    if detail != Detail::NoValues {
-        read(reader, &print);
-    }
-    texts.into_inner()
-}
-
-fn has_handle(type_name: &str) -> bool {
-    let paths = type_name.split(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter));
-    let mut of_library = paths.filter(|path| LIBRARIES.contains(&path.split("::").next().unwrap_or(path)));
-    of_library.any(|path| path.contains("::iter::") || HANDLES.iter().any(|handle| path.ends_with(handle)))
-}
-
-/// Returns `None` if the value's `Debug` code fails or panics.
-fn text_of(value: &dyn Debug) -> Option<String> {
-    let mut bounded = Bounded::default();
-    let written = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| write!(bounded, "{value:?}")));
-    match written {
-        _ if bounded.chars > CHARS_MAX => Some(bounded.text + CUT),
-        Ok(Ok(())) => Some(bounded.text),
-        _ => None,
+        let Some(value) = value.filter(|_| is_wanted) else { return Text::Absent };
+        // A reference to a student's own type often stands for a server's whole state.
+        let is_state = kind.is_pointer && kind.definition.is_some();
+        let has_room = is_kept && !is_state && self.total_bytes < TOTAL_BYTES_MAX;
+        let text = text_of(value, if has_room { KEPT_BYTES_MAX } else { BYTES_MAX });
+        if let (Text::Whole(text) | Text::Start(text), true) = (&text, is_kept) {
+            self.total_bytes += text.len();
+        }
+        self.is_disturbing |= kind.has_own_debug && text.equals(&text_of(value, BYTES_MAX)) == Some(false);
+        text
     }
 }
 
-/// A single line of text that rejects whatever exceeds `CHARS_MAX`.
-#[derive(Default)]
+fn text_of(value: &dyn Debug, bytes_max: usize) -> Text {
+    let mut bounded = Bounded { text: String::new(), bytes_max, is_full: false };
+    match catch_unwind(AssertUnwindSafe(|| write!(bounded, "{value:?}"))) {
+        _ if bounded.is_full => Text::Start(bounded.text.into()),
+        Ok(Ok(())) => Text::Whole(bounded.text.into()),
+        _ => Text::Absent,
+    }
+}
+
+/// A text that rejects whatever exceeds its limit.
 struct Bounded {
     text: String,
-    chars: usize,
+    bytes_max: usize,
+    is_full: bool,
 }
 
 impl Write for Bounded {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        for letter in text.chars() {
-            self.chars += 1;
-            if self.chars > CHARS_MAX {
-                return Err(fmt::Error);
-            }
-            self.text.push(if letter.is_control() { ' ' } else { letter });
+        let room = if self.is_full { 0 } else { self.bytes_max - self.text.len() };
+        if text.len() <= room {
+            self.text += text;
+            return Ok(());
         }
-        Ok(())
+        let end = (0..=room).rfind(|end| text.is_char_boundary(*end)).unwrap_or(0);
+        self.text += &text[..end];
+        self.is_full = true;
+        Err(fmt::Error)
     }
 }

@@ -1,4 +1,5 @@
-//! Chooses what a report says, from the candidates that the analyses return. No analysis sees another's result.
+//! Chooses what a report says, from the candidates that the analyses return. `assembly.rs` runs those analyses,
+//! and picks the walk's or the explanation's mark.
 
 use grading::check::RuleId;
 

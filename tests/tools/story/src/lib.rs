@@ -60,7 +60,7 @@ pub use self::rpcs::{explain_call, write_calls};
 use self::story::step;
 pub use self::story::{Fact, Field, LockOrder, NamedLock, Relation, Step, Story, stepped};
 pub use self::time::{TimeAccount, explain_entry};
-pub use self::turns::{ChosenTurn, ChosenTurns, Relevance};
+pub use self::turns::Turns;
 pub use self::walk::Judgments;
 
 /// Collects the values that share a key. The values of each key keep their order.

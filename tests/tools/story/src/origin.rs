@@ -17,6 +17,8 @@ pub struct Origin {
 impl Origin {
     /// The label of a line that takes a lock.
     pub const SECTION: &str = "in the critical section that begins here";
+    /// The label of the code after which a server has sent no further request.
+    pub(crate) const LAST_REQUEST: &str = "this leads to the last request";
 
     /// Creates an origin at `place`.
     pub fn start(place: &str, label: impl Into<String>, event: Option<u64>) -> Self {

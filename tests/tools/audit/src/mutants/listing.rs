@@ -33,6 +33,8 @@ pub struct Listing {
     pub text: Option<String>,
     /// True if the listing has a changed line. If the mutant only removes code, a line next to the gap counts.
     pub has_changed_line: bool,
+    /// The same for the listing with `--verbose`.
+    pub has_it_if_verbose: bool,
 }
 
 impl<'l> Drawn<'l> {
@@ -66,24 +68,37 @@ impl<'l> Drawn<'l> {
 
     /// Lists `run` with the program `lab`, which is built from the mutant in `tree`. Returns `None` if that run passes.
     pub(super) fn list(&self, lab: &Path, run: &str, tree: &Path, workspace: &Path) -> Result<Option<Listing>, String> {
-        let mut command = Command::new(lab);
-        command.current_dir(tree).arg("why").args(run.split(' ')).arg("--lines");
-        command.env_remove("CARGO_MANIFEST_DIR").env("CARGO_TARGET_DIR", workspace.join("target/bank/target"));
-        let output = command.output().map_err(|error| format!("cannot start {}: {error}", lab.display()))?;
+        let why = |options: &[&str]| {
+            let mut command = Command::new(lab);
+            command.current_dir(tree).arg("why").args(run.split(' ')).args(options);
+            command.env_remove("CARGO_MANIFEST_DIR").env("CARGO_TARGET_DIR", workspace.join("target/bank/target"));
+            command.output().map_err(|error| format!("cannot start {}: {error}", lab.display()))
+        };
+        let output = why(&["--lines"])?;
         if String::from_utf8_lossy(&output.stderr).contains("this run passes") {
             return Ok(None);
         }
-        let text = String::from_utf8(output.stdout).ok().filter(|text| !text.is_empty());
+        let text = String::from_utf8_lossy(&output.stdout).into_owned();
+        let verbose = why(&["--lines", "--verbose"])?.stdout;
+        Ok(Some(Listing {
+            run: run.to_owned(),
+            has_changed_line: self.is_shown_in(&text, workspace)?,
+            has_it_if_verbose: self.is_shown_in(&String::from_utf8_lossy(&verbose), workspace)?,
+            text: Some(text).filter(|text| !text.is_empty()),
+        }))
+    }
 
-        let mut has_changed_line = false;
+    /// Returns true if the listing `text` has a line that the mutant of `workspace` changes.
+    fn is_shown_in(&self, text: &str, workspace: &Path) -> Result<bool, String> {
+        let mut is_shown = false;
         for edit in &self.mutant.edits {
             let before = std::fs::read_to_string(workspace.join(&edit.file)).map_err(|error| error.to_string())?;
             let changed = changed_lines(&before, &edit.apply(&before)?);
             let file = edit.file.replacen(self.list.solution.folder, self.list.solution.replaces, 1);
-            let mut places = text.iter().flat_map(|text| text.lines()).filter_map(place_of);
-            has_changed_line |= places.any(|(name, line)| Path::new(&file).ends_with(name) && changed.contains(&line));
+            let mut places = text.lines().filter_map(place_of);
+            is_shown |= places.any(|(name, line)| Path::new(&file).ends_with(name) && changed.contains(&line));
         }
-        Ok(Some(Listing { run: run.to_owned(), text, has_changed_line }))
+        Ok(is_shown)
     }
 }
 

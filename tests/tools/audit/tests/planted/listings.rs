@@ -1,6 +1,9 @@
 //! Tests `lab why --lines` and `--line`. Each test builds its own program, because a listing shows the source, which
 //! must therefore be free of the switches for other bugs. The snapshots are in the folder `listings`.
 
+mod limits;
+mod origins;
+
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
@@ -103,6 +106,13 @@ impl Output {
         self
     }
 
+    /// Checks that each line fits into 120 columns.
+    #[track_caller]
+    fn is_narrow(self) -> Self {
+        assert!(self.text.lines().all(|line| line.chars().count() <= 120), "a line is too wide");
+        self
+    }
+
     #[track_caller]
     fn rejects(self, words: &str) {
         assert_eq!((self.code, &*self.text), (2, ""));
@@ -128,6 +138,11 @@ impl Lab {
         let command = report.lines().find_map(|line| line.trim_start().strip_prefix("= lines: cargo lab "));
         self.run(command.expect("the report has a `lines` line"))
     }
+
+    /// Runs the command with which `listing` ends.
+    fn go_further(&self, listing: &Output) -> Output {
+        self.run(listing.text.trim_end().rsplit_once("One step further back: cargo lab ").expect("it has a command").1)
+    }
 }
 
 #[test]
@@ -136,7 +151,7 @@ fn a_helper_that_computes_the_wrong_majority_index_is_listed() {
     with_scratch_copy(|copy| {
         let lab =
             Lab::of(copy, "raft", &[["state.rs", "matched[matched.len() / 2]", "matched[matched.len() / 2 - 1]"]]);
-        lab.list_failure("fail_no_agree_2b").has(&["len() / 2 - 1]", "// by_majority = "]).matches_snapshot("majority");
+        lab.list_failure("fail_no_agree_2b").has(&["len() / 2 - 1]", "by_majority = "]).matches_snapshot("majority");
     });
 }
 
@@ -191,7 +206,7 @@ fn the_start_from_a_copy_of_a_disk_is_listed() {
                 "let ((term, _, base, entries), voted_for) = (saved, None);",
             ]],
         );
-        let listing = lab.list_failure("2c").has(&["A copy of S", "from a copy of the disk"]);
+        let listing = lab.list_failure("2c").has(&["A copy of S", "from a copy of its disk"]);
         listing.has(&["(saved, None);", "voted_for = None"]).matches_snapshot("lost-vote");
         let restore = lab.place("raft/src/state.rs", "decode(&saved)");
         lab.run(&format!("why persist1_2c --seed 0 --line {restore}"))
@@ -239,7 +254,13 @@ fn a_passing_run_lists_a_call_and_a_line() {
         let cut = lab.place("raft/src/log.rs", "self.entries.truncate(kept);");
         why(&format!("--line {cut}")).has(&["This line never ran"]);
 
+        let writes = why("--field matched --lines --server 2").has(&["The writes of `Peer.matched` on S2"]);
+        lab.go_further(&writes).has(&["> replication.rs", "peer.matched = "]);
+        why("--field unsaved").has(&["S0", "false -> true"]).has(&["S1", "true -> false"]);
+        why("--field matched --server 2").lacks("building a copy").has(&["section at"]);
+
         why("--lines").rejects("this run passes");
+        why("--at 99999999").rejects("has no position");
         why("--lines --call 99999").rejects("99999");
         why("--line raft/src/state.rs").rejects("FILE:LINE");
         why("--line raft/src/state.rs:1").rejects("the nearest is line");
@@ -299,17 +320,17 @@ fn unusual_rust_keeps_its_results_and_shows_true_values() {
             ("&& número < größe.len()", &["3 < 7: yes"]),
             ("return sum;", &["returns 10"]),
             ("Some(number) if number >= 5", &["9 >= 5: yes; number = 9"]),
-            ("Some(number) if number >= 5", &["start  1 >= 5: no"]),
+            ("Some(number) if number >= 5", &["start", "  1 >= 5: no"]),
             ("let number: i32", &["text = \"x\"", "`?` returns"]),
             ("let number: i32", &["number = 21"]),
             ("best = if value > best", &["value > best: yes"]),
             ("let received = message", &["received = 4"]),
             ("recv(never)", &["never ran"]),
-            ("counts[index % 2] += 1", &["counts[index % 2] = 3"]),
+            ("counts[index % 2] += 1", &["counts[index % 2]: 2 -> 3"]),
             ("counts.iter().filter", &["3 > 2: yes", "returns 6"]),
             (".get(0)?", &["given log = [1, 2]", "term = 1"]),
             (".filter(|term| **term > 9)", &["It ran once"]),
-            ("let below = ", &["given count = 3 -> below = 20"]),
+            ("let below = ", &["given count = 3; below = 20"]),
             ("let below = ", &["It ran 3 times"]),
             ("let large = ", &["..", "large = 96"]),
             ("let disk = ", &["disk = DiskState(3)"]),

@@ -55,7 +55,7 @@ impl Package {
         match self.name.as_str() {
             "labsim" | "labrpc" | "raft-config" | "shard-config" => Layer::Library,
             "course-config" | "source-list" => Layer::Framework,
-            "tests" | "course" | "labs-start" | "probed" => Layer::Top,
+            "tests" | "course" | "labs-start" => Layer::Top,
             _ if folder.starts_with("labs") && (folder.ends_with("checks") || folder.ends_with("program")) => {
                 Layer::Top
             }

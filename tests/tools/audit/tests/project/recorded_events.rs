@@ -273,7 +273,7 @@ fn why_tells_each_change_and_its_cause() {
     }
     for (arguments, part) in [
         ("why basic_agree_2b --seed 1 --server 3 --field commit", "servers in this run are 0 to 2"),
-        ("why basic_agree_2b --seed 1 --server 0 --field luck", "the fields are term, role, vote"),
+        ("why basic_agree_2b --seed 1 --server 0 --field luck", "or one of the view: term, role, vote"),
         ("replay basic_agree_2b", "pass --seed"),
         ("replay 2b --seed 1", "is ambiguous"),
         ("replay basic_agree_2b --seed 1 --ndjson no/such/folder", "cannot be written"),

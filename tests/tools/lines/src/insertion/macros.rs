@@ -21,12 +21,12 @@ impl Inserter<'_> {
             "assert" | "debug_assert" => {
                 let arguments = call.parse_body_with(Punctuated::<Expr, Token![,]>::parse_terminated);
                 if let Some(condition) = arguments.as_ref().ok().and_then(Punctuated::first) {
-                    self.condition(condition, true);
+                    self.condition_with_inputs(condition, true);
                 }
             }
             "select" | "select_biased" => {
                 for arm in call.parse_body_with(select_arms).unwrap_or_default() {
-                    self.arm(&arm.header, arm.pattern.as_ref(), &arm.body, false);
+                    self.arm(&arm.header, (arm.pattern.as_ref(), &arm.header), &arm.body, false);
                 }
             }
             _ => {}

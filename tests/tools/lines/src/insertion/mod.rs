@@ -7,35 +7,43 @@
 //! | File | Purpose |
 //! |---|---|
 //! | `statements.rs` | Probes functions, closures, statements and match arms |
-//! | `expressions.rs` | Probes branches, loops, conditions, assignments and results |
+//! | `expressions.rs` | Probes branches, loops, conditions and results |
+//! | `writes.rs` | Probes assignments, struct literals, and calls that may change a place |
 //! | `macros.rs` | Probes the arms of `select!` and the condition of `assert!` |
 //! | `variables.rs` | Finds what a probe can read |
+//! | `places.rs` | Writes the code with which a probe reads it |
+//! | `definitions.rs` | Describes the types that the file defines |
 //! | `tokens.rs` | Assigns the lines of the file to its steps |
 //!
 //! Constant and asynchronous code, and the bodies of other macros, get no probes.
 
+mod definitions;
 mod expressions;
 mod macros;
+mod places;
 mod statements;
 #[cfg(test)]
 mod tests;
 mod tokens;
 mod variables;
+mod writes;
 
 use std::ops::Range;
 
+use probed::protocol::{TypeDefinition, probe_number};
 use proc_macro2::TokenStream;
 use syn::spanned::Spanned;
 use syn::visit::Visit;
 
+use self::places::{Reading, Variable};
 use self::tokens::Tokens;
 use crate::probe::{Index, Kind, Probe, Role};
-use crate::source::number_of;
 
 /// The module that the probes call.
 const PROBES: &str = "::labsim::line_probes";
 
 /// A change to the text. It belongs to a probe, and is left out along with it.
+#[derive(Clone)]
 pub(crate) struct Edit {
     /// The bytes that `text` replaces. Only the operator of a comparison is ever removed.
     pub(crate) replaced: Range<usize>,
@@ -45,6 +53,7 @@ pub(crate) struct Edit {
 
 pub(crate) struct Placed {
     pub(crate) probes: Vec<Probe>,
+    pub(crate) types: Vec<TypeDefinition>,
     /// The edits, in the order of the text.
     pub(crate) edits: Vec<Edit>,
     /// Each line without its indentation and its trailing comment.
@@ -56,23 +65,30 @@ pub(crate) fn place(position: usize, text: &str) -> Option<Placed> {
     let stream: TokenStream = text.parse().ok()?;
     let file: syn::File = syn::parse2(stream.clone()).ok()?;
     let tokens = Tokens::new(stream, text.lines().count());
-    let mut inserter = Inserter { position, text, tokens, probes: Vec::new(), edits: Vec::new(), scope: None };
+    let mut inserter = Inserter { position, text, tokens, ..Inserter::default() };
     inserter.visit_file(&file);
 
     // The sort is stable, so edits at the same position stay nested as they were made.
     inserter.edits.sort_by_key(|edit| edit.replaced.start);
-    Some(Placed { lines: inserter.tokens.trimmed_lines(text), probes: inserter.probes, edits: inserter.edits })
+    let Inserter { tokens, probes, types, edits, .. } = inserter;
+    Some(Placed { lines: tokens.trimmed_lines(text), probes, types, edits })
 }
 
 /// Walks through a file in the order of its text.
+#[derive(Default)]
 struct Inserter<'t> {
     position: usize,
     text: &'t str,
     tokens: Tokens,
     probes: Vec<Probe>,
+    types: Vec<TypeDefinition>,
     edits: Vec<Edit>,
     /// This is `None` outside the functions that get probes.
     scope: Option<Scope>,
+    /// The variables that are in scope, the innermost last.
+    variables: Vec<Variable>,
+    /// The `cfg` attributes of the current statement. The statements that are inserted around it need them too.
+    conditions: String,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -110,7 +126,7 @@ impl Inserter<'_> {
         let line = self.tokens.first_line(&code.bytes).unwrap_or(code.first_line);
         let index = self.probes.len();
         self.probes.push(Probe { kind, line, callable, function, nesting, code: code.bytes.clone() });
-        (index, number_of(self.position, index))
+        (index, probe_number(self.position, index))
     }
 
     fn insert(&mut self, position: usize, text: impl Into<String>, probe: Index) {
@@ -120,17 +136,32 @@ impl Inserter<'_> {
     /// Inserts a statement at `position` that reports a probe without values.
     fn report(&mut self, position: usize, kind: Kind, code: &Code) -> Index {
         let (probe, number) = self.add(kind, code);
-        self.insert(position, format!(" {PROBES}::ran({number}); "), probe);
+        self.insert_statement(position, &format!("{PROBES}::ran({number})"), probe);
         probe
     }
 
-    /// Inserts a statement at `position` that reports the values of `places`, if there are any.
-    fn report_values(&mut self, position: usize, role: Role, places: Vec<String>, code: &Code) {
-        if !places.is_empty() {
-            let reader = reader(&places);
-            let (probe, number) = self.add(Kind::Values { role, labels: places }, code);
-            self.insert(position, format!(" {PROBES}::values({number}, {reader}); "), probe);
+    /// Inserts a statement at `position` that reports the values of `reading`, if there are any.
+    fn report_values(&mut self, position: usize, role: Role, reading: Reading, code: &Code) {
+        if let Some((probe, arguments)) = self.add_values(role, reading, code) {
+            self.insert_statement(position, &format!("{PROBES}::values({arguments})"), probe);
         }
+    }
+
+    /// Adds a probe for the values of `reading`, if there are any. Returns its index, and the arguments that report them.
+    fn add_values(&mut self, role: Role, reading: Reading, code: &Code) -> Option<(Index, String)> {
+        let arguments = (!reading.values.is_empty()).then(|| reading.arguments())?;
+        let (probe, number) = self.add(Kind::Values { role, values: reading.values }, code);
+        Some((probe, format!("{number}, {arguments}")))
+    }
+
+    fn insert_statement(&mut self, position: usize, call: &str, probe: Index) {
+        self.insert(position, format!(" {}{call}; ", self.conditions), probe);
+    }
+
+    /// Returns the location of `expression` without its attributes, which must stay in front of a probe around it.
+    fn code_of(&self, expression: &impl Spanned) -> Code {
+        let code = Code::of(expression);
+        Code { bytes: self.tokens.after_attributes(code.bytes.start)..code.bytes.end, ..code }
     }
 
     /// Gives the `step` the lines of its code that no step inside it has.
@@ -143,23 +174,23 @@ impl Inserter<'_> {
         }
     }
 
-    /// Returns the tokens of `code` as one line. Comments and the spaces around dots are removed.
+    /// Returns the tokens of `code` as one line, without comments.
     fn one_line(&self, code: &Code) -> String {
-        let lines = self.text[code.bytes.clone()].lines().map(|line| line.split("//").next().unwrap_or(line).trim());
-        Vec::from_iter(lines).join(" ").replace(" .", ".")
+        self.tokens.one_line(self.text, &code.bytes)
     }
 
     /// Calls `visit` for code that is nested one level deeper.
     fn nested(&mut self, visit: impl FnOnce(&mut Self)) {
         let outer = self.scope;
         self.scope = outer.map(|scope| Scope { nesting: scope.nesting + 1, ..scope });
-        visit(self);
+        self.with_own_variables(visit);
         self.scope = outer;
     }
-}
 
-/// Returns the text of a closure that passes each of `places` to a printer.
-fn reader(places: &[impl AsRef<str>]) -> String {
-    let prints = places.iter().map(|place| format!("{PROBES}::Value(&{}).print(__printer); ", place.as_ref()));
-    format!("&|__printer| {{ {}}}", String::from_iter(prints))
+    /// Calls `visit` for code whose variables go out of scope afterward.
+    fn with_own_variables(&mut self, visit: impl FnOnce(&mut Self)) {
+        let outer = self.variables.len();
+        visit(self);
+        self.variables.truncate(outer);
+    }
 }

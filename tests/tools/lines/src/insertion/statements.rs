@@ -1,19 +1,25 @@
 //! Probes functions, closures, statements and match arms.
 
+use syn::parse::Parser;
 use syn::visit::{self, Visit};
 use syn::{AttrStyle, Attribute, Block, Expr, ExprClosure, FnArg, Item, Local, Pat, ReturnType, Signature, Stmt};
 
-use super::{Code, Inserter, PROBES, Scope, variables};
-use crate::probe::{Kind, Role};
+use super::places::Reading;
+use super::writes::Ending;
+use super::{Code, Inserter, PROBES, Scope, definitions, variables};
+use crate::probe::{Index, Kind, Role, Showing};
 
 impl Visit<'_> for Inserter<'_> {
     fn visit_item(&mut self, item: &Item) {
         let code = Code::of(item);
         let outer = self.scope.take();
+        let outer_variables = std::mem::take(&mut self.variables);
         if !self.text[code.bytes.clone()].starts_with("#[cfg(test)]") {
+            self.types.extend(definitions::of(item));
             visit::visit_item(self, item);
         }
         self.tokens.claim(&code.bytes);
+        self.variables = outer_variables;
         self.scope = outer;
     }
 
@@ -76,7 +82,9 @@ impl Inserter<'_> {
             FnArg::Typed(typed) if typed.attrs.is_empty() => Some(&*typed.pat),
             _ => None,
         });
-        self.report_values(start, Role::Parameters, variables::bindings(parameters), &header);
+        self.variables.clear();
+        let parameters = self.bind(parameters, &header);
+        self.report_values(start, Role::Parameters, parameters, &header);
         if body.stmts.is_empty() {
             self.report(start, Kind::Outcome { remark: "does nothing" }, &header);
         }
@@ -89,7 +97,8 @@ impl Inserter<'_> {
         self.insert(position, format!(" let __entered = {PROBES}::enter({number}); "), probe);
     }
 
-    pub(super) fn closure(&mut self, closure: &ExprClosure) {
+    /// Probes a closure. If it `is_argument` of a call, the types of its parameters are usually known.
+    pub(super) fn closure(&mut self, closure: &ExprClosure, is_argument: bool) {
         if closure.asyncness.is_some() || closure.constness.is_some() {
             return;
         }
@@ -97,13 +106,20 @@ impl Inserter<'_> {
         let code = Code::of(closure);
         let kind = Kind::Closure { caller: outer.callable, is_one_line: code.first_line == code.last_line };
         self.scope = Some(Scope { callable: self.probes.len(), has_result: false, ..outer });
-        self.branch(&closure.body, false, |this, start| this.enter(start, kind, &code));
+        self.branch(&closure.body, false, |this, start| {
+            this.enter(start, kind, &code);
+            let parameters = this.bind(&closure.inputs, &code);
+            if is_argument {
+                this.report_values(start, Role::Parameters, parameters, &code);
+            }
+        });
         self.scope = Some(outer);
     }
 
     /// Probes an expression that runs only sometimes, such as the body of an arm. If it is not a block, it becomes one.
     /// `begin` may insert statements at the position that it is given.
     pub(super) fn branch(&mut self, body: &Expr, is_result: bool, begin: impl FnOnce(&mut Self, usize)) {
+        let outer = self.variables.len();
         match body {
             Expr::Block(block) if block.label.is_none() && block.attrs.is_empty() => {
                 begin(self, start_of(&block.block));
@@ -115,14 +131,21 @@ impl Inserter<'_> {
                 let function = self.scope().function;
                 self.insert(code.bytes.start, "{", function);
                 begin(self, code.bytes.start);
-                self.step(&code, Some(body), |this| this.expression(body, is_result));
+                self.expression_step(&code, body, Ending::Value, is_result);
                 self.insert(code.bytes.end, "}", function);
             }
         }
+        self.variables.truncate(outer);
     }
 
-    /// Probes an arm of `match` or `select!`. `header` is its part before `=>`.
-    pub(super) fn arm(&mut self, header: &Code, pattern: Option<&Pat>, body: &Expr, is_result: bool) {
+    /// Probes an arm of `match` or `select!`. `header` is its part before `=>`, and `source` gives its pattern's value.
+    pub(super) fn arm(
+        &mut self,
+        header: &Code,
+        (pattern, source): (Option<&Pat>, &Code),
+        body: &Expr,
+        is_result: bool,
+    ) {
         let is_on_shared_line = self
             .probes
             .iter()
@@ -132,9 +155,10 @@ impl Inserter<'_> {
         let remark = is_on_shared_line.then(|| format!("takes `{}`", self.one_line(header)));
         self.nested(|this| {
             this.branch(body, is_result, |this, start| {
-                let step = this.report(start, Kind::Step { lines: Vec::new(), remark }, header);
+                let step = this.report(start, Kind::Step { lines: Vec::new(), remark, is_routine: false }, header);
                 this.claim_lines(step);
-                this.report_values(start, Role::Locals, variables::bindings(pattern), header);
+                let bindings = this.bind(pattern, source);
+                this.report_values(start, Role::Locals, bindings, header);
             });
         });
     }
@@ -143,63 +167,77 @@ impl Inserter<'_> {
     pub(super) fn block(&mut self, block: &Block, is_result: bool) {
         for (position, statement) in block.stmts.iter().enumerate() {
             let code = Code::of(statement);
+            let conditions = self.conditions_of(&code);
+            let outer = std::mem::replace(&mut self.conditions, conditions);
             match statement {
                 Stmt::Item(item) => self.visit_item(item),
-                // A probe before or after this statement would also run if the statement is not compiled.
-                _ if self.is_conditional(&code) => _ = self.tokens.claim(&code.bytes),
-                Stmt::Local(local) => {
-                    let value = local.init.as_ref().map(|init| &*init.expr);
-                    self.step(&code, value, |this| this.local(local, &code));
-                }
+                Stmt::Local(local) => self.local(local, &code),
                 Stmt::Expr(expression, semicolon) => {
-                    let is_result = is_result && semicolon.is_none() && position + 1 == block.stmts.len();
-                    self.step(&code, Some(expression), |this| this.expression(expression, is_result));
+                    let is_last = position + 1 == block.stmts.len();
+                    // Without a semicolon, a conditional statement may turn out to be the block's value.
+                    let is_value = semicolon.is_none() && (is_last || !self.conditions.is_empty());
+                    let ending = if is_value { Ending::Value } else { Ending::Discarded };
+                    self.expression_step(&code, expression, ending, is_result && is_value && is_last);
                 }
-                Stmt::Macro(call) => self.step(&code, None, |this| this.macro_call(&call.mac)),
+                Stmt::Macro(call) => {
+                    let step = self.begin_step(&code, None, variables::is_output(&call.mac), Reading::default());
+                    self.macro_call(&call.mac);
+                    self.claim_lines(step);
+                }
             }
+            self.conditions = outer;
         }
     }
 
-    fn is_conditional(&self, statement: &Code) -> bool {
-        let mut attributes = self.text[statement.bytes.clone()].lines().map(str::trim_start);
-        attributes.clone().next().is_some_and(|first| first.starts_with('#'))
-            && attributes
-                .find(|line| !line.starts_with("#[") || line.starts_with("#[cfg"))
-                .is_some_and(|it| it.starts_with('#'))
+    /// Returns the `cfg` attributes of a statement.
+    fn conditions_of(&self, statement: &Code) -> String {
+        let attributes = &self.text[statement.bytes.start..self.tokens.after_attributes(statement.bytes.start)];
+        let parsed = Attribute::parse_outer.parse_str(attributes).unwrap_or_default();
+        let conditions = parsed.iter().filter(|attribute| attribute.path().is_ident("cfg"));
+        conditions.filter_map(|it| Some(format!("#[cfg({})] ", it.meta.require_list().ok()?.tokens))).collect()
     }
 
-    /// Probes a statement, whose main `expression` may have inputs. `visit` probes its parts.
-    fn step(&mut self, code: &Code, expression: Option<&Expr>, visit: impl FnOnce(&mut Self)) {
+    fn expression_step(&mut self, code: &Code, expression: &Expr, ending: Ending, is_result: bool) {
         let remark = match expression {
-            Some(Expr::Return(_)) => Some("returns"),
-            Some(Expr::Break(_)) => Some("breaks"),
-            Some(Expr::Continue(_)) => Some("continues"),
+            Expr::Return(_) => Some("returns"),
+            Expr::Break(_) => Some("breaks"),
+            Expr::Continue(_) => Some("continues"),
             _ => None,
         };
-        let kind = Kind::Step { lines: Vec::new(), remark: remark.map(str::to_owned) };
-        let step = self.report(code.bytes.start, kind, code);
-
-        let mut inputs = Vec::new();
-        for input in expression.map(variables::inputs).unwrap_or_default() {
-            let input = self.one_line(&Code::of(input));
-            if !inputs.contains(&input) {
-                inputs.push(input);
-            }
-        }
-        let start = Code { bytes: code.bytes.start..code.bytes.start, first_line: self.probes[step].line, ..*code };
-        self.report_values(code.bytes.start, Role::Inputs, inputs, &start);
-        visit(self);
+        let inputs = self.inputs(expression, None);
+        let step = self.begin_step(code, remark, variables::is_routine(expression), inputs);
+        self.with_loans(code, expression, ending, Box::new(|this| this.expression(expression, is_result)));
         self.claim_lines(step);
     }
 
+    /// Reports that a statement begins, and what it reads.
+    fn begin_step(&mut self, code: &Code, remark: Option<&str>, is_routine: bool, inputs: Reading) -> Index {
+        let kind = Kind::Step { lines: Vec::new(), remark: remark.map(str::to_owned), is_routine };
+        let step = self.report(code.bytes.start, kind, code);
+        let start = Code { bytes: code.bytes.start..code.bytes.start, first_line: self.probes[step].line, ..*code };
+        self.report_values(code.bytes.start, Role::Inputs, inputs, &start);
+        step
+    }
+
     fn local(&mut self, local: &Local, code: &Code) {
-        let Some(init) = &local.init else { return };
-        self.expression(&init.expr, false);
-        if let Some((_, otherwise)) = &init.diverge {
+        let value = local.init.as_ref().map(|init| &*init.expr);
+        let otherwise = local.init.as_ref().and_then(|init| init.diverge.as_ref());
+        let pattern = Some(&local.pat).filter(|_| otherwise.is_none());
+        let inputs = value.map(|value| self.inputs(value, pattern)).unwrap_or_default();
+        let step = self.begin_step(code, None, value.is_some_and(variables::is_routine), inputs);
+        if let Some(value) = value {
+            self.with_loans(code, value, Ending::Bound, Box::new(|this| this.expression(value, false)));
+        }
+        if let Some((_, otherwise)) = otherwise {
             self.branch(otherwise, false, |_, _| {});
         }
-        if !matches!(*init.expr, Expr::Lit(_) | Expr::Closure(_)) && !variables::is_reborrow(&init.expr) {
-            self.report_values(code.bytes.end, Role::Locals, variables::bindings([&local.pat]), &Code::of(&local.pat));
+        let mut bindings = self.bind([&local.pat], &value.map_or(code.clone(), Code::of));
+        if let Some(value) = value.filter(|value| !matches!(value, Expr::Closure(_))) {
+            if matches!(value, Expr::Lit(_)) || variables::is_reborrow(value) {
+                bindings.values.iter_mut().for_each(|binding| binding.showing = Showing::Never);
+            }
+            self.report_values(code.bytes.end, Role::Locals, bindings, &Code::of(&local.pat));
         }
+        self.claim_lines(step);
     }
 }

@@ -5,7 +5,7 @@ use crate::probe::Kind;
 use crate::source::Source;
 
 /// Statements that a body is made of. A `#` stands for another body.
-const STATEMENTS: [&str; 20] = [
+const STATEMENTS: [&str; 25] = [
     "",
     "let größe = a < b;\n",
     "let Some(x) = y else { # };",
@@ -24,6 +24,11 @@ const STATEMENTS: [&str; 20] = [
     "const { # };",
     "#[cfg(unix)]\n f();",
     "return a <= b;",
+    "(a.b, _) = (c[d.e()], g.lock().h);",
+    "a.get_mut(&b).unwrap().c = S {\n d, e: \"//\" };",
+    "#[allow(unused)] a.b.push(mem::take(&mut c));",
+    "for a in &mut b.c { # }",
+    "let S { a, .. } = b[0];",
     "let s = \"two\r\nlines\";",
     "/* é */ f(S { a: b == c, ..d });",
 ];
@@ -90,7 +95,7 @@ fn a_step_has_its_continuation_lines_but_not_those_of_its_blocks() {
 fn an_error_drops_the_probe_that_it_points_to_and_then_ever_more() {
     let mut source = source("fn f() { let a = b(); c(); }\nfn g() { d(); }");
     let probed = source.probed();
-    let [value] = source.suspects(&probed, &[probed.text.find("Value(&a)").unwrap()])[..] else { panic!() };
+    let [value] = source.suspects(&probed, &[probed.text.find("value(&a)").unwrap()])[..] else { panic!() };
     assert!(source.probes[value].kind.has_values());
 
     source.dropped.insert(value);

@@ -4,7 +4,10 @@ use std::ops::Range;
 
 use proc_macro2::{Delimiter, Span, TokenStream, TokenTree};
 
+#[derive(Default)]
 pub(super) struct Tokens {
+    /// The bytes of each token outside attributes, in order.
+    all: Vec<Range<usize>>,
     /// The identifiers and literals, in order. Punctuation and `else` do not make a line worth showing.
     words: Vec<Word>,
     /// For each line, the byte position at which its last token ends, or 0.
@@ -19,7 +22,7 @@ struct Word {
 
 impl Tokens {
     pub(super) fn new(stream: TokenStream, lines: usize) -> Self {
-        let mut tokens = Self { words: Vec::new(), ends: vec![0; lines + 2] };
+        let mut tokens = Self { ends: vec![0; lines + 2], ..Self::default() };
         tokens.add(stream);
         tokens
     }
@@ -41,6 +44,26 @@ impl Tokens {
     pub(super) fn first_line(&self, code: &Range<usize>) -> Option<usize> {
         let first = self.words.get(self.words.partition_point(|word| word.position < code.start))?;
         (first.position < code.end).then_some(first.line)
+    }
+
+    /// Returns the position of the first token from `position` on that is not a part of an attribute.
+    pub(super) fn after_attributes(&self, position: usize) -> usize {
+        self.all.get(self.all.partition_point(|token| token.start < position)).map_or(position, |token| token.start)
+    }
+
+    /// Returns the tokens in the bytes `code` of `text` as one line.
+    pub(super) fn one_line(&self, text: &str, code: &Range<usize>) -> String {
+        let first = self.all.partition_point(|token| token.start < code.start);
+        let mut line = String::new();
+        let mut end = None;
+        for token in self.all[first..].iter().take_while(|token| token.end <= code.end) {
+            let word = &text[token.clone()];
+            if end.replace(token.end).is_some_and(|end| end < token.start) && word != "." {
+                line.push(' ');
+            }
+            line += &word.replace(['\r', '\n'], " ");
+        }
+        line
     }
 
     /// Returns each line of `text` without its indentation and its trailing comment.
@@ -87,6 +110,7 @@ impl Tokens {
     }
 
     fn end_with(&mut self, span: Span) {
+        self.all.push(span.byte_range());
         self.ends[span.end().line] = span.byte_range().end;
     }
 }

@@ -1,27 +1,13 @@
 //! Finds the variables and fields that a probe can read without running any of the program's logic.
 
 use syn::visit::{self, Visit};
-use syn::{BinOp, Block, Expr, FnArg, Pat, PatIdent, Signature, Type, UnOp};
+use syn::{BinOp, Block, Expr, FnArg, Pat, Signature, Type, UnOp};
 
-/// Returns the variables that `patterns` bind, except for those that are named as unused.
-pub(super) fn bindings<'a>(patterns: impl IntoIterator<Item = &'a Pat>) -> Vec<String> {
-    struct Bindings(Vec<String>);
-    impl Visit<'_> for Bindings {
-        fn visit_pat_ident(&mut self, pattern: &PatIdent) {
-            let name = pattern.ident.to_string();
-            // A name in upper case is a constant or a variant.
-            if name.starts_with(|first: char| first != '_' && !first.is_uppercase()) && !self.0.contains(&name) {
-                self.0.push(name);
-            }
-            visit::visit_pat_ident(self, pattern);
-        }
+use crate::probe::Showing;
 
-        fn visit_expr(&mut self, _guard: &Expr) {}
-    }
-    let mut bindings = Bindings(Vec::new());
-    patterns.into_iter().for_each(|pattern| bindings.visit_pat(pattern));
-    bindings.0
-}
+/// The macros that only write output.
+const OUTPUT_MACROS: [&str; 10] =
+    ["note", "print", "println", "eprint", "eprintln", "trace", "debug", "info", "warn", "error"];
 
 /// Returns the patterns of the `let`s in a condition.
 pub(super) fn patterns_in(condition: &Expr) -> Vec<&Pat> {
@@ -34,25 +20,61 @@ pub(super) fn patterns_in(condition: &Expr) -> Vec<&Pat> {
     }
 }
 
-/// Returns the variables and fields that `expression` reads in any case, apart from the operands of its comparisons.
-pub(super) fn inputs(expression: &Expr) -> Vec<&Expr> {
-    struct Inputs<'a>(Vec<&'a Expr>);
+/// Returns the places that `expression` reads in any case, with how each of them is shown.
+pub(super) fn inputs(expression: &Expr) -> Vec<(&Expr, Showing)> {
+    struct Inputs<'a>(Vec<(&'a Expr, Showing)>, Showing);
+    impl<'a> Inputs<'a> {
+        /// Visits a value that another probe shows.
+        fn visit_operand(&mut self, operand: &'a Expr) {
+            let showing = if can_be_read_again(operand) { Showing::Never } else { self.1 };
+            self.visit_as(operand, showing);
+        }
+
+        fn visit_as(&mut self, expression: &'a Expr, showing: Showing) {
+            let outer = std::mem::replace(&mut self.1, showing);
+            self.visit_expr(expression);
+            self.1 = outer;
+        }
+
+        fn visit_indexes(&mut self, place: &'a Expr) {
+            match place {
+                Expr::Field(field) => self.visit_indexes(&field.base),
+                Expr::Paren(inner) => self.visit_indexes(&inner.expr),
+                Expr::Unary(unary) => self.visit_indexes(&unary.expr),
+                Expr::Index(element) => {
+                    self.visit_indexes(&element.expr);
+                    self.visit_as(&element.index, Showing::Always);
+                }
+                _ => {}
+            }
+        }
+    }
     impl<'a> Visit<'a> for Inputs<'a> {
         fn visit_expr(&mut self, expression: &'a Expr) {
             match expression {
                 Expr::Path(path) if path.path.is_ident("self") => {}
-                _ if is_variable_or_field(expression) => self.0.push(expression),
-                Expr::Binary(binary) if is_lazy(&binary.op) => self.visit_expr(&binary.left),
+                // An index comes first, because reading the element may panic.
+                _ if can_be_read_again(expression) => {
+                    self.visit_indexes(expression);
+                    self.0.push((expression, self.1));
+                }
+                _ if is_reborrow(expression) => {}
+                Expr::Binary(binary) if is_lazy(&binary.op) => self.visit_condition(&binary.left),
                 Expr::Binary(binary) if is_comparison(&binary.op) => {
-                    let operands = [&*binary.left, &*binary.right].into_iter();
-                    operands.filter(|operand| !is_variable_or_field(operand)).for_each(|it| self.visit_expr(it));
+                    self.visit_operand(&binary.left);
+                    self.visit_operand(&binary.right);
+                }
+                Expr::Binary(binary) if is_assignment(&binary.op) => {
+                    self.visit_operand(&binary.left);
+                    self.visit_expr(&binary.right);
                 }
                 // The target may not have a value yet.
-                Expr::Assign(assignment) => self.visit_expr(&assignment.right),
+                Expr::Assign(assignment) => {
+                    self.visit_indexes(&assignment.left);
+                    self.visit_expr(&assignment.right);
+                }
                 Expr::Call(call) => call.args.iter().for_each(|argument| self.visit_expr(argument)),
-                // The result of such a condition is its value.
-                Expr::If(branch) if is_flag(&branch.cond) => {}
-                Expr::If(branch) => self.visit_expr(&branch.cond),
+                Expr::If(branch) => self.visit_condition(&branch.cond),
                 Expr::Match(choice) => self.visit_expr(&choice.expr),
                 Expr::Repeat(array) => self.visit_expr(&array.expr),
                 Expr::Closure(_) | Expr::While(_) => {}
@@ -64,13 +86,19 @@ pub(super) fn inputs(expression: &Expr) -> Vec<&Expr> {
         fn visit_pat(&mut self, _: &Pat) {}
         fn visit_type(&mut self, _: &Type) {}
     }
-    let mut inputs = Inputs(Vec::new());
+    impl<'a> Inputs<'a> {
+        fn visit_condition(&mut self, condition: &'a Expr) {
+            self.visit_as(condition, if is_flag(condition) { Showing::Never } else { self.1 });
+        }
+    }
+    let mut inputs = Inputs(Vec::new(), Showing::AsUsual);
     inputs.visit_expr(expression);
     inputs.0
 }
 
-fn is_flag(condition: &Expr) -> bool {
-    if let Expr::Unary(negation) = condition { is_flag(&negation.expr) } else { is_variable_or_field(condition) }
+/// Returns true if the result of `condition` tells the value of its only input.
+pub(super) fn is_flag(condition: &Expr) -> bool {
+    if let Expr::Unary(negation) = condition { is_flag(&negation.expr) } else { can_be_read_again(condition) }
 }
 
 fn is_variable_or_field(expression: &Expr) -> bool {
@@ -92,13 +120,14 @@ pub(super) fn can_be_read_again(target: &Expr) -> bool {
     }
 }
 
-fn is_arithmetic(expression: &Expr) -> bool {
+pub(super) fn is_arithmetic(expression: &Expr) -> bool {
     match expression {
         Expr::Binary(binary) => {
             !is_assignment(&binary.op) && is_arithmetic(&binary.left) && is_arithmetic(&binary.right)
         }
         Expr::Cast(cast) => is_arithmetic(&cast.expr),
         Expr::Paren(inner) => is_arithmetic(&inner.expr),
+        Expr::Reference(reference) => is_arithmetic(&reference.expr),
         Expr::Unary(unary) => is_arithmetic(&unary.expr),
         Expr::Lit(_) => true,
         _ => is_variable_or_field(expression),
@@ -116,7 +145,21 @@ pub(super) fn is_place(expression: &Expr) -> bool {
 
 /// Returns true for `&mut *guard`, whose value would be the whole state.
 pub(super) fn is_reborrow(expression: &Expr) -> bool {
-    matches!(expression, Expr::Reference(reference) if matches!(*reference.expr, Expr::Unary(_)))
+    let Expr::Reference(reference) = expression else { return false };
+    matches!(&*reference.expr, Expr::Unary(unary) if matches!(*unary.expr, Expr::Path(_)))
+}
+
+/// Returns true if a statement with this main `expression` only takes a lock, or begins a `loop`.
+pub(super) fn is_routine(expression: &Expr) -> bool {
+    match expression {
+        Expr::MethodCall(call) if call.method == "unwrap" || call.method == "expect" => is_routine(&call.receiver),
+        Expr::MethodCall(call) => call.method == "lock" && call.args.is_empty(),
+        _ => is_reborrow(expression) || matches!(expression, Expr::Loop(_)),
+    }
+}
+
+pub(super) fn is_output(call: &syn::Macro) -> bool {
+    call.path.segments.last().is_some_and(|name| OUTPUT_MACROS.iter().any(|output| name.ident == output))
 }
 
 /// Returns true if a function's body only fetches something, as `self.log.len()` does.

@@ -1,131 +1,215 @@
-//! Implements `--lines`, which lists the code of some turns in the order in which it ran.
+//! Implements `--lines` and `--at`, which list the decisive turn, and then the origins of its values.
 //!
-//! `tree.rs` groups each turn's hits, `rows.rs` and `paths.rs` choose its rows, and `sections.rs` decides which turns
-//! have room. This file merges and formats them.
+//! | File | Purpose |
+//! |---|---|
+//! | `decisive.rs` | Chooses the turn, and the line in it that decides |
+//! | `tree.rs` | Groups a turn's hits into calls and iterations |
+//! | `rows.rs`, `folding.rs` | Turn those into rows, and fold what would only repeat or distract |
+//! | `sections.rs` | Fits the rows of a turn or an origin into their room |
+//! | `excerpts.rs` | Adds lines of other turns, if one turn is not enough |
+//! | `text.rs` | Formats them |
 
-mod paths;
+mod decisive;
+mod excerpts;
+mod folding;
 mod rows;
 mod sections;
-#[cfg(test)]
-mod tests;
+mod text;
 mod tree;
 
-use std::time::Duration;
+use std::collections::BTreeSet;
 
-use self::rows::{Content, Row};
-use self::sections::{Listing, Section};
+use plumbing::listing_request::{Choice, Question, Relevance, Request};
+use probed::protocol::Search;
+
+use self::decisive::{Candidate, Decision};
+use self::rows::Content;
+use self::sections::Section;
+use self::text::{Part, Printer};
+use crate::layout::{counted, next_step, wrapped};
 use crate::notes::Length;
-use crate::protocol::Trace;
-use crate::request::Choice;
+use crate::origins::slice::Slice;
+use crate::origins::steps::Steps;
+use crate::origins::wanted::{self, Wanted};
+use crate::origins::{self, Origin};
+use crate::recorded::{Recorded, settle};
+use crate::replay::Replay;
 use crate::source::Sources;
 
-/// A turn gets a new heading if it is held up for this long, as by a lock or a stall.
-const PAUSE_MIN: Duration = Duration::from_millis(20);
-/// The width of code after which the notes are aligned, unless the code is wider.
-const CODE_WIDTH: usize = 56;
-/// The most folded functions that are named.
-const NAMES_MAX: usize = 8;
+/// Origins after the first are added only if the listing stays within this many lines.
+const LINES_WANTED: usize = 33;
+const ORIGINS_MAX: usize = 4;
+const VERBOSE_ORIGINS_MAX: usize = 12;
+/// The most rows of the first origin, and of each other one.
+const ORIGIN_ROWS: [usize; 2] = [4, 2];
+const VERBOSE_ORIGIN_ROWS: usize = 8;
+/// The most lines of a listing with excerpts of other turns, if clients have got wrong results or no turn is marked.
+const CLIENTS_LINES_MAX: usize = 46;
+const UNMARKED_LINES_MAX: usize = 70;
 
-pub(crate) fn seconds(time: Duration) -> String {
-    format!("{}.{:03}", time.as_secs(), time.subsec_millis())
+struct Lister<'l, 'r> {
+    recorded: &'l Recorded<'r>,
+    choice: &'l Choice,
+    printer: Printer<'l, 'r>,
 }
 
-pub(crate) fn node_name(nodes: &[String], node: Option<u32>) -> &str {
-    node.and_then(|node| nodes.get(node as usize)).map_or("test", String::as_str)
-}
-
-pub(crate) fn text(sources: &Sources, choice: &Choice, traces: &[Trace], nodes: &[String], is_verbose: bool) -> String {
-    let length = if is_verbose { Length::Whole } else { Length::Brief };
-    let listing = Listing::of(sources, choice, traces, length);
-    if listing.sections.is_empty() {
-        return "None of your code runs at the events in question. To see the values of any line, use --line FILE:LINE.\n"
-            .to_owned();
-    }
-    merged(sources, &listing.sections, choice.mark.as_deref(), nodes, length) + &omissions(&listing)
-}
-
-/// Formats the rows of all turns in the order in which they ran. A turn that another interrupts gets a second heading.
-fn merged(sources: &Sources, sections: &[Section<'_>], mark: Option<&str>, nodes: &[String], length: Length) -> String {
-    let numbered =
-        sections.iter().enumerate().flat_map(|(turn, section)| section.rows.iter().map(move |row| (turn, row)));
-    let mut rows = Vec::from_iter(numbered);
-    rows.sort_by_key(|(_, row)| row.order);
-    let place = |row: &Row<'_>| match row.content {
-        Content::Code { source, line, .. } => format!("{}:{line}", sources.short_name(source)),
-        _ => String::new(),
-    };
-    let place_width = rows.iter().map(|(_, row)| place(row).chars().count()).max().unwrap_or(0);
-
-    let mut text = String::new();
-    let mut has_begun = vec![false; sections.len()];
-    let mut previous: Option<(usize, Duration)> = None;
-    for (turn, row) in rows {
-        let section = &sections[turn];
-        if previous.is_none_or(|(other, at)| other != turn || row.at >= at + PAUSE_MIN && !section.trace.is_of_copy) {
-            let cause = if std::mem::replace(&mut has_begun[turn], true) { "continues" } else { section.cause };
-            text += &heading(section.trace, row.at, cause, nodes);
-            if let [Row { content: Content::Lines(count), .. }] = section.rows[..] {
-                text += &format!(" ({count} lines folded)\n");
-                previous = None;
-                continue;
-            }
-            text.push('\n');
+pub(crate) fn text(request: &Request, sources: &Sources, replays: &mut dyn Replay) -> Result<String, String> {
+    let no_choice = Choice::default();
+    let (choice, search) = match &request.question {
+        Question::Failure(choice) | Question::Call(choice) => {
+            (choice, choice.copy.map_or(Search::Nothing, Search::Copy))
         }
-        previous = Some((turn, row.at));
-        let sign = if section.is_marked && !section.trace.is_of_copy && is_at(row, mark) { '>' } else { ' ' };
-        text += format!("{sign} {:place_width$}  {}", place(row), code(row, length)).trim_end();
-        text.push('\n');
-    }
-    text
-}
-
-fn heading(trace: &Trace, at: Duration, cause: &str, nodes: &[String]) -> String {
-    let subject = match trace.turn.node {
-        // The times of a copy are those of its own simulation.
-        Some(server) if trace.is_of_copy => format!("A copy of S{server}"),
-        node => format!("{} {}", seconds(at), node_name(nodes, node)),
+        Question::At(order) => (&no_choice, Search::Hit(*order)),
+        Question::Line(..) | Question::Field(..) => (&no_choice, Search::Nothing),
     };
-    format!("{subject}: thread `{}` {cause}", trace.thread).replace(char::is_control, " ")
+    let turns = choice.turns.iter().map(|chosen| chosen.moment.turn).collect();
+    let length = if request.is_verbose { Length::Whole } else { Length::Brief };
+    let text = settle((request, sources), replays, (turns, search), |recorded| {
+        Lister { recorded, choice, printer: Printer { recorded, length } }.text()
+    })?;
+    match (text, &request.question) {
+        (Some(text), _) => Ok(text),
+        (None, Question::At(order)) => {
+            Err(format!("this run has no position {order}; take the number from a listing of the same run and code"))
+        }
+        (None, _) => Ok("None of your code runs at the events in question. To see the values of any line, use --line \
+                         FILE:LINE.\n"
+            .to_owned()),
+    }
 }
 
-fn is_at(row: &Row<'_>, mark: Option<&str>) -> bool {
-    let Content::Code { source, line, .. } = row.content else { return false };
-    let mut parts = mark.unwrap_or_default().split(':');
-    parts.next() == Some(&source.path) && parts.next() == Some(&line.to_string())
+/// A turn with what its decisive line depends on.
+struct Examined<'r> {
+    part: Part<'r>,
+    steps: Steps<'r>,
+    slice: Slice,
+    wanted: Vec<Wanted>,
+    /// For each hit, whether the turn is listed for it.
+    own_work: Vec<bool>,
 }
 
-/// Formats a row without its place. A bar marks each call around it.
-fn code(row: &Row<'_>, length: Length) -> String {
-    /// A deep recursion would otherwise push the code out of sight.
-    const BARS_MAX: usize = 12;
-    let indentation = "| ".repeat(row.depth.min(BARS_MAX)) + &"  ".repeat(row.nesting);
-    match &row.content {
-        Content::Code { source, line, notes } => {
-            let code = indentation + source.line(*line).unwrap_or_default();
-            match notes.text(length) {
-                notes if notes.is_empty() => code,
-                notes => format!("{code:CODE_WIDTH$}  // {notes}"),
+impl<'r> Lister<'_, 'r> {
+    fn text(&self) -> Option<String> {
+        let request = self.recorded.request;
+        let candidates = decisive::candidates(self.recorded, self.choice);
+        let mut turns = candidates.iter().map(|it| self.examine(it)).filter(|it| !it.part.section.rows.is_empty());
+        if matches!(request.question, Question::Call(_)) {
+            return self.call_text(turns.map(|it| it.part).collect());
+        }
+        let Examined { part, steps, slice, wanted, .. } = turns.next()?;
+        let mut text = self.printer.merged(std::slice::from_ref(&part));
+
+        let most = if request.is_verbose { VERBOSE_ORIGINS_MAX } else { ORIGINS_MAX };
+        let is_stall = candidates[0].relevance == Relevance::Stalled;
+        let origins = origins::of(self.recorded, &steps, wanted, most, is_stall);
+        // Wrong results need room for the excerpts, which tell more than distant origins.
+        let lines_max = if self.choice.is_of_clients { text.lines().count() } else { LINES_WANTED };
+        let mut further = None;
+        for (position, origin) in origins.iter().enumerate() {
+            let room = lines_max.saturating_sub(text.lines().count());
+            let is_needed = request.is_verbose || position == 0 && (!self.choice.is_of_clients || origin.is_near());
+            if let Some(own) = self.origin_text(origin, position, room, is_needed) {
+                text += if further.is_none() { &own } else { own.trim_start_matches('\n') };
+                further.get_or_insert(origin.steps.hits[origin.targets[0].hit].order);
             }
         }
-        Content::Repetitions(count) => format!("{indentation}.. {} of these lines", counted(*count, "more repetition")),
-        Content::OtherIterations(count) => format!("{indentation}.. {} folded", counted(*count, "other iteration")),
-        Content::Lines(count) => format!("{indentation}.. {} folded", counted(*count, "line")),
-        Content::Remark(remark) => format!("{indentation}.. {remark}"),
+        text.extend(wanted::unexplained(&steps, &slice).map(|sentence| wrapped("", "  ", &sentence)));
+
+        let has_mark = candidates[0].relevance >= Relevance::Marked;
+        let room = if has_mark { CLIENTS_LINES_MAX } else { UNMARKED_LINES_MAX }.saturating_sub(text.lines().count());
+        let mut omitted = candidates.len() - 1;
+        if request.is_verbose && omitted > 0 {
+            let others = Vec::from_iter(turns.map(|it| it.part));
+            text += &format!("\nThe other turns that the report is about:\n{}", self.printer.merged(&others));
+            omitted = 0;
+        } else if self.choice.is_of_clients || !has_mark {
+            let excerpts = excerpts::of(&self.printer, &part, turns, room);
+            text.extend(excerpts.first().map(|_| "\nOther lines from the turns that the report is about:"));
+            text += &self.printer.each(&excerpts);
+            omitted -= excerpts.len();
+        }
+        text += &omissions(omitted, &part.section.folded_functions);
+        let further = further.or(origins.first().map(|origin| origin.steps.hits[origin.targets[0].hit].order));
+        Some(text + &further.map(|order| next_step(request, order)).unwrap_or_default())
+    }
+
+    /// Lists all turns of a call.
+    fn call_text(&self, parts: Vec<Part<'r>>) -> Option<String> {
+        let first_end = parts.iter().filter_map(|part| part.section.rows.last()?.orders.last().copied()).min()?;
+        let folded = parts.iter().flat_map(|part| &part.section.folded_functions).copied().collect();
+        Some(self.printer.merged(&parts) + &omissions(0, &folded) + &next_step(self.recorded.request, first_end))
+    }
+
+    /// Lists the turn of `candidate`, and finds what its decisive line depends on.
+    fn examine(&self, candidate: &Candidate<'r>) -> Examined<'r> {
+        let Candidate { trace, relevance, .. } = *candidate;
+        let steps = Steps::new(self.recorded.sources, trace);
+        let own_work = decisive::own_work(self.recorded, candidate, &steps);
+        let mut decision = Decision::of(self.recorded, candidate, (&steps, &own_work));
+        let slice = Slice::of(self.recorded, &steps, &decision.roots);
+        let wanted = wanted::of(self.recorded, &steps, &slice);
+        if relevance == Relevance::Stalled {
+            decision.mark_condition(&steps, wanted.first().map(|it| it.inflow.root));
+        }
+        let panic = self.choice.panic.as_ref().filter(|(turn, _)| *turn == trace.turn).map(|(_, stack)| &stack[..]);
+        let mut section = Section::of_turn(candidate, (&steps, &slice), &decision, panic, self.printer.length);
+
+        // The report's label says what has not changed, if its finding is about that.
+        let missing = self.choice.label.as_ref().and_then(|label| label.split_once(", but "));
+        if let Some(((_, missing), mark)) = missing.zip(section.mark).filter(|_| relevance == Relevance::Marked)
+            && let Content::Code { notes, .. } = &mut section.rows[mark].content
+        {
+            notes.add_remark(format!("but {missing}"));
+        }
+        if decision.end.is_some() {
+            section.add_remark("the loop was still repeating when the run was stopped".to_owned());
+        }
+        if let Some(place) = panic.and_then(<[_]>::last).filter(|place| !section.shows(self.recorded.sources, place)) {
+            section.add_remark(format!("it panics at {place}, in code that is not traced here"));
+        }
+        let ending = match relevance {
+            _ if panic.is_some() => ", and panics",
+            Relevance::Stalled => ", in its last turn",
+            _ => "",
+        };
+        let event = decision.mark.map(|(hit, _)| steps.hits[hit].event).or(candidate.events.first().copied());
+        let cause = self.recorded.cause(trace.turn, event.unwrap_or(steps.hits[0].event));
+        let part = Part { trace, claim: None, cause: format!("{cause}{ending}"), section };
+        Examined { part, steps, slice, wanted, own_work }
+    }
+
+    /// Formats the origin with this `position` with as many rows as fit into `room`. If it `is_needed`, it gets at least one.
+    fn origin_text(&self, origin: &Origin<'r>, position: usize, room: usize, is_needed: bool) -> Option<String> {
+        if self.recorded.request.is_verbose {
+            return Some(self.printer.each(&[self.origin(origin, VERBOSE_ORIGIN_ROWS)]));
+        }
+        let mut texts = (1..=ORIGIN_ROWS[position.min(1)])
+            .rev()
+            .map(|rows| (rows, self.printer.each(&[self.origin(origin, rows)])));
+        texts.find(|(rows, text)| text.lines().count() <= room || is_needed && *rows == 1).map(|(_, text)| text)
+    }
+
+    fn origin(&self, origin: &Origin<'r>, most: usize) -> Part<'r> {
+        let Origin { steps, targets, context, remarks, .. } = origin;
+        let mut section = Section::of_spots(steps, targets, context, most, self.printer.length);
+        remarks.iter().for_each(|remark| section.add_remark(remark.clone()));
+        let cause = self.recorded.cause(steps.turn(), steps.hits[targets[0].hit].event).to_owned();
+        Part { trace: steps.trace, claim: Some(origin.sentence()), cause, section }
     }
 }
 
-fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
-
-/// Says which calls and turns are folded.
-fn omissions(listing: &Listing<'_>) -> String {
-    let Listing { shown, omitted, .. } = listing;
-    let mut names = Vec::from_iter(shown.folded_functions.iter().take(NAMES_MAX).map(|name| format!("`{name}`")));
-    let others = shown.folded_functions.len() - names.len();
+/// Says how many `turns` are left out, and whose calls are folded.
+fn omissions(turns: usize, functions: &BTreeSet<&str>) -> String {
+    /// The most folded functions that are named.
+    const NAMES_MAX: usize = 4;
+    let mut names = Vec::from_iter(functions.iter().take(NAMES_MAX).map(|name| format!("`{name}`")));
+    let others = functions.len() - names.len();
     names.extend((others > 0).then(|| format!("and {others} more")));
     let calls = (!names.is_empty()).then(|| format!("calls of {}", names.join(", ")));
-    let turns = (*omitted > 0).then(|| counted(*omitted, "related turn"));
-    let parts = Vec::from_iter(turns.into_iter().chain(calls));
-    if parts.is_empty() { String::new() } else { format!("Folded (see --verbose): {}.\n", parts.join("; ")) }
+    let parts = Vec::from_iter((turns > 0).then(|| counted(turns, "related turn")).into_iter().chain(calls));
+    if parts.is_empty() {
+        String::new()
+    } else {
+        wrapped("", "  ", &format!("Folded (see --verbose): {}.", parts.join("; ")))
+    }
 }

@@ -1,67 +1,59 @@
-//! Turns the calls and iterations of a turn into rows, and folds what would only repeat or distract.
+//! Turns the calls and iterations of a turn into rows. `folding.rs` decides which of them are shown.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::paths::Path;
-use super::tree::{Group, Node};
-use crate::notes::{Length, Notes};
-use crate::probe::{Kind, Probe, Role};
-use crate::protocol::Hit;
-use crate::request::Relevance;
-use crate::source::{Source, Sources, file_number, in_same_file};
+use probed::protocol::Hit;
 
-pub(super) struct Row<'s> {
-    /// The position of the row's first hit among those of all turns.
-    pub(super) order: u64,
-    pub(super) at: Duration,
+use super::folding::{Folding, Path};
+use super::tree::{Group, Node};
+use crate::notes::{Length, Notes, call_of};
+use crate::probe::{Kind, Probe, Role};
+use crate::source::{Sources, file_number, in_same_file};
+
+#[derive(Clone)]
+pub(crate) struct Row {
+    /// The orders of the row's hits. There is at least one.
+    pub(crate) orders: Vec<u64>,
+    pub(crate) at: Duration,
     /// The number of calls around the row.
-    pub(super) depth: usize,
+    pub(crate) depth: usize,
     /// The number of blocks around the row in its function.
-    pub(super) nesting: usize,
-    pub(super) content: Content<'s>,
+    pub(crate) nesting: usize,
+    pub(crate) content: Content,
 }
 
-pub(super) enum Content<'s> {
+#[derive(Clone)]
+pub(crate) enum Content {
+    /// A line of a file. It `is_routine` as its statement is.
     Code {
-        source: &'s Source,
+        file: usize,
         line: usize,
         notes: Notes,
+        is_routine: bool,
     },
     /// This many iterations of a loop, or calls of a closure, are folded.
     Repetitions(usize),
     /// This many iterations are folded, because the turn is listed for another one.
     OtherIterations(usize),
-    /// This many rows are folded.
-    Lines(usize),
     Remark(String),
 }
 
-impl<'s> Row<'s> {
-    /// Returns the file and the line of the row's code.
-    pub(super) fn place(&self) -> Option<(&'s str, usize)> {
-        if let Content::Code { source, line, .. } = self.content { Some((&source.path, line)) } else { None }
+impl Row {
+    /// Returns the position of the file and the line of the row's code.
+    pub(crate) fn place(&self) -> Option<(usize, usize)> {
+        if let Content::Code { file, line, .. } = self.content { Some((file, line)) } else { None }
     }
-}
-
-/// What has been shown or folded in the turns so far.
-#[derive(Clone, Default)]
-pub(super) struct Shown<'s> {
-    pub(super) path: Path,
-    pub(super) folded_functions: BTreeSet<&'s str>,
 }
 
 /// Builds the rows of one turn.
 pub(super) struct Folder<'f, 's> {
-    pub(super) sources: &'s Sources,
-    pub(super) relevance: Relevance,
-    /// The events for which the turn is listed.
-    pub(super) events: &'f [u64],
-    pub(super) length: Length,
-    pub(super) shown: &'f mut Shown<'s>,
-    pub(super) in_turn: Path,
-    pub(super) rows: Vec<Row<'s>>,
+    sources: &'s Sources,
+    folding: Folding<'f>,
+    length: Length,
+    pub(super) rows: Vec<Row>,
+    pub(super) folded_functions: BTreeSet<&'s str>,
 }
 
 /// A call or an iteration that is being shown.
@@ -86,52 +78,27 @@ impl Scope {
     }
 }
 
-impl<'s> Folder<'_, 's> {
-    pub(super) fn fold(mut self, nodes: &[Node<'_>]) -> Vec<Row<'s>> {
-        self.add_all(nodes, &mut Scope::default());
-        self.rows
-    }
-
-    /// Returns true if `group` is finished and has events of its own, but none for which the turn is listed.
-    fn is_other_work(&self, group: &Group<'_>) -> bool {
-        group.last_event.is_some_and(|last| last != group.first.event) && !self.has_event(group)
-    }
-
-    fn fold_call(&mut self, call: &Group<'_>) {
-        if let Kind::Function { name, .. } = &self.sources.probe(call.first.probe).kind
-            && name != "fmt"
-        {
-            self.shown.folded_functions.insert(name);
-        }
-    }
-
-    fn fold_iteration(&mut self, iteration: &Group<'_>, scope: &mut Scope) {
-        scope.repeated.entry(iteration.first.probe).or_default();
-        if let Some(Row { content: Content::OtherIterations(count), .. }) = self.rows.last_mut() {
-            return *count += 1;
-        }
-        let nesting = self.sources.probe(iteration.first.probe).nesting.saturating_sub(scope.outer_blocks);
-        self.push(iteration.first, scope.depth, nesting, Content::OtherIterations(1));
-    }
-
-    pub(super) fn shows_all(&self) -> bool {
-        self.length == Length::Whole
+impl<'f, 's> Folder<'f, 's> {
+    pub(super) fn fold(sources: &'s Sources, folding: Folding<'f>, length: Length, nodes: &[Node<'_>]) -> Self {
+        let mut folder = Self { sources, folding, length, rows: Vec::new(), folded_functions: BTreeSet::new() };
+        folder.add_all(nodes, &mut Scope::default());
+        folder
     }
 
     fn add_all(&mut self, nodes: &[Node<'_>], scope: &mut Scope) {
-        // Without waiting, a test may call a server many times, and a loop may take many messages.
-        let is_chosen = |node: &Node<'_>| matches!(node, Node::Call(it) | Node::Iteration(it) if self.has_event(it));
-        let chosen = nodes.iter().find(|node| !self.shows_all() && is_chosen(node));
+        // Without waiting, a loop may take many messages.
+        let chosen = nodes.iter().find_map(|node| match node {
+            Node::Call(group) | Node::Iteration(group) => self.folding.is_chosen(group).then_some(group.first.probe),
+            _ => None,
+        });
         for node in nodes {
             match node {
-                Node::Call(call) if chosen.is_some() && scope.callable.is_none() && self.is_other_work(call) => {
+                Node::Call(call)
+                    if chosen.is_some() && scope.callable.is_none() && self.folding.is_other_work(call) =>
+                {
                     self.fold_call(call);
                 }
-                Node::Iteration(other)
-                    if matches!(chosen, Some(Node::Iteration(it)) if it.first.probe == other.first.probe)
-                        && self.relevance != Relevance::Marked
-                        && self.is_other_work(other) =>
-                {
+                Node::Iteration(other) if chosen == Some(other.first.probe) && self.folding.is_other_work(other) => {
                     self.fold_iteration(other, scope);
                 }
                 Node::Hit(hit) => self.add_hit(hit, scope),
@@ -146,95 +113,107 @@ impl<'s> Folder<'_, 's> {
         }
     }
 
-    fn add_hit(&mut self, hit: &Hit, scope: &mut Scope) {
-        let probe = self.sources.probe(hit.probe);
-        self.shown.path.extend(self.mark_of(hit));
-        self.in_turn.extend(self.mark_of(hit));
-        scope.callable.get_or_insert(in_same_file(hit.probe, probe.callable));
-        if matches!(probe.kind, Kind::Step { .. }) {
-            scope.latest_step = probe.line;
-        }
-        match &probe.kind {
-            Kind::Values { role: Role::Parameters, .. } if !self.shows_all() => {}
-            Kind::Step { lines, .. } if !scope.rows.contains_key(&probe.line) => {
-                for (position, line) in lines.iter().enumerate() {
-                    self.add_line(hit, *line, probe.nesting + position.min(1), scope);
-                }
-            }
-            kind => {
-                if !scope.rows.contains_key(&probe.line) {
-                    self.add_line(hit, probe.line, probe.nesting, scope);
-                }
-                if let Content::Code { notes, .. } = &mut self.rows[scope.rows[&probe.line]].content {
-                    if matches!(kind, Kind::Values { role: Role::Locals | Role::State, .. })
-                        && scope.latest_step > probe.line
-                    {
-                        notes.defer();
-                    }
-                    notes.add(kind, hit, self.length);
-                }
-                // A step may begin on the line of an earlier one, and still continue on others.
-                let lines = if let Kind::Step { lines, .. } = kind { &lines[1..] } else { &[] };
-                lines.iter().for_each(|line| self.add_line(hit, *line, probe.nesting + 1, scope));
-            }
+    fn fold_call(&mut self, call: &Group<'_>) {
+        if let Kind::Function { name, .. } = &self.sources.probe(call.first.probe).kind
+            && name != "fmt"
+        {
+            self.folded_functions.insert(name);
         }
     }
 
-    fn add_line(&mut self, hit: &Hit, line: usize, nesting: usize, scope: &mut Scope) {
+    fn fold_iteration(&mut self, iteration: &Group<'_>, scope: &mut Scope) {
+        scope.repeated.entry(iteration.first.probe).or_default();
+        if let Some(Row { content: Content::OtherIterations(count), .. }) = self.rows.last_mut() {
+            return *count += 1;
+        }
+        let nesting = self.sources.probe(iteration.first.probe).nesting.saturating_sub(scope.outer_blocks);
+        self.push(iteration.first, scope.depth, nesting, Content::OtherIterations(1));
+    }
+
+    fn add_hit(&mut self, hit: &Hit, scope: &mut Scope) {
+        let probe = self.sources.probe(hit.probe);
+        self.folding.note_shown(hit);
+        scope.callable.get_or_insert(in_same_file(hit.probe, probe.callable));
+        match &probe.kind {
+            Kind::Values { role: Role::Parameters, .. } => {}
+            Kind::Step { lines, is_routine, .. } => {
+                scope.latest_step = probe.line;
+                if scope.rows.contains_key(&probe.line) {
+                    self.add_notes(hit, probe.line, scope);
+                }
+                for (position, line) in lines.iter().enumerate() {
+                    self.add_line(hit, *line, (probe.nesting + position.min(1), *is_routine), scope);
+                }
+            }
+            Kind::Values { role, values } => {
+                let of_fields = values.iter().filter(|_| matches!(role, Role::Literal { .. })).filter_map(|it| it.line);
+                for line in BTreeSet::from_iter(of_fields.chain([probe.line])) {
+                    self.add_notes(hit, line, scope);
+                }
+                // An assigned literal has no notes for its fields, but they may be the origin of a value.
+                let fields = values.iter().filter_map(|it| scope.rows.get(&it.line?));
+                fields.for_each(|row| self.rows[*row].orders.push(hit.order));
+            }
+            _ => self.add_notes(hit, probe.line, scope),
+        }
+    }
+
+    fn add_notes(&mut self, hit: &Hit, line: usize, scope: &mut Scope) {
+        let Probe { kind, nesting, .. } = self.sources.probe(hit.probe);
+        self.add_line(hit, line, (*nesting, false), scope);
+        let Row { orders, content, .. } = &mut self.rows[scope.rows[&line]];
+        orders.push(hit.order);
+        if let Content::Code { notes, .. } = content {
+            if matches!(kind, Kind::Values { role: Role::Locals | Role::Variable | Role::State, .. })
+                && scope.latest_step > line
+            {
+                notes.defer();
+            }
+            notes.add(kind, hit, Some(line), self.length);
+        }
+    }
+
+    fn add_line(&mut self, hit: &Hit, line: usize, (nesting, is_routine): (usize, bool), scope: &mut Scope) {
         if let Entry::Vacant(row) = scope.rows.entry(line) {
             row.insert(self.rows.len());
-            let content = Content::Code { source: self.sources.file_of(hit.probe), line, notes: Notes::default() };
+            let content = Content::Code { file: file_number(hit.probe), line, notes: Notes::default(), is_routine };
             self.push(hit, scope.depth, nesting.saturating_sub(scope.outer_blocks), content);
         }
     }
 
-    fn push(&mut self, hit: &Hit, depth: usize, nesting: usize, content: Content<'s>) {
-        self.rows.push(Row { order: hit.order, at: hit.at, depth, nesting, content });
+    fn push(&mut self, hit: &Hit, depth: usize, nesting: usize, content: Content) {
+        self.rows.push(Row { orders: vec![hit.order], at: hit.at, depth, nesting, content });
     }
 
     fn add_iteration(&mut self, iteration: &Group<'_>, scope: &mut Scope) {
         let Probe { line, nesting, .. } = *self.sources.probe(iteration.first.probe);
-        let is_first = scope.latest_step == line && !scope.repeated.contains_key(&iteration.first.probe);
-        if self.only_returns_to_wait(iteration, scope) {
+        let loop_begins_here = scope.latest_step == line;
+        let is_first = loop_begins_here && !scope.repeated.contains_key(&iteration.first.probe);
+        if !loop_begins_here && !self.rows.is_empty() && self.folding.only_returns_to_wait(iteration) {
             let remark = Content::Remark("the loop continues until the thread waits".to_owned());
-            let Row { order, at, .. } = self.rows[self.rows.len() - 1];
-            let nesting = nesting.saturating_sub(scope.outer_blocks);
-            self.rows.push(Row { order, at, depth: scope.depth, nesting, content: remark });
+            self.push(iteration.first, scope.depth, nesting.saturating_sub(scope.outer_blocks), remark);
         } else if self.is_new_repetition(iteration, nesting, scope) {
             let mut inner = scope.inner(scope.callable);
             // The first iteration shares the row of the loop's statement.
             inner.rows.extend(scope.rows.get(&line).filter(|_| is_first).map(|row| (line, *row)));
-            self.add_line(iteration.first, line, nesting, &mut inner);
+            let source = self.sources.file_of(iteration.first.probe).line(line);
+            self.add_line(
+                iteration.first,
+                line,
+                (nesting, source.is_some_and(|code| code.ends_with("loop {"))),
+                &mut inner,
+            );
+            self.rows[inner.rows[&line]].orders.push(iteration.first.order);
             self.add_all(&iteration.nodes, &mut inner);
         }
     }
 
-    /// Returns true if the turn has done its work in a loop's previous iteration, and this one changes nothing.
-    fn only_returns_to_wait(&self, iteration: &Group<'_>, scope: &Scope) -> bool {
-        let loop_begins_here = scope.latest_step == self.sources.probe(iteration.first.probe).line;
-        let is_important = self.shows_all() || self.relevance == Relevance::Marked || self.has_event(iteration);
-        iteration.last_event.is_none()
-            && !iteration.assigns
-            && !loop_begins_here
-            && !is_important
-            && !self.rows.is_empty()
-    }
-
-    /// Returns true if `group` contains an event for which the turn is listed.
-    fn has_event(&self, group: &Group<'_>) -> bool {
-        self.events.iter().any(|event| group.first.event < *event && group.last_event.is_none_or(|last| *event <= last))
-    }
-
     /// Returns true if an iteration or a closure's call must be shown, and otherwise counts it as folded.
     fn is_new_repetition(&mut self, group: &Group<'_>, nesting: usize, scope: &mut Scope) -> bool {
-        let mut path = Path::from([(file_number(group.first.probe), 0, None)]);
-        self.collect_path(&group.nodes, &mut path);
-        let nesting = nesting.saturating_sub(scope.outer_blocks);
-        let earlier = scope.repeated.entry(group.first.probe).or_default();
-        if self.shows_all() || !path.is_subset(earlier) || group.last_event.is_none() || self.has_event(group) {
-            earlier.extend(path);
+        if self.folding.is_new_repetition(group, scope.repeated.entry(group.first.probe).or_default()) {
             return true;
         }
+        let nesting = nesting.saturating_sub(scope.outer_blocks);
         match self.rows.last_mut() {
             Some(Row { content: Content::Repetitions(count), depth, nesting: own, .. })
                 if (*depth, *own) == (scope.depth, nesting) =>
@@ -264,7 +243,9 @@ impl<'s> Folder<'_, 's> {
                 }
             }
             // A thread or a handler often begins with a closure that only calls a method.
-            Kind::Closure { is_one_line: true, .. } if is_at_top && !self.shows_all() && call.calls().count() == 1 => {
+            Kind::Closure { is_one_line: true, .. }
+                if is_at_top && !self.folding.shows_all() && call.calls().count() == 1 =>
+            {
                 call.calls().for_each(|callee| self.add_call(callee, scope));
             }
             _ if is_at_top => {
@@ -272,11 +253,43 @@ impl<'s> Folder<'_, 's> {
                     self.add_all(&call.nodes, &mut Scope { outer_blocks, ..inner });
                 }
             }
-            _ if self.is_worth_showing(call) => {
+            _ if self.folding.is_worth_showing(call) => {
+                self.name_callee(call, scope);
                 self.add_all(&call.nodes, &mut Scope { depth: scope.depth + 1, outer_blocks, ..inner });
             }
             _ => self.fold_call(call),
         }
+    }
+
+    /// Says which function the next rows belong to, and with which arguments. The calling line has room for one call.
+    fn name_callee(&mut self, call: &Group<'_>, scope: &Scope) {
+        let Kind::Function { name, .. } = &self.sources.probe(call.first.probe).kind else { return };
+        let parameters = call.nodes.first().and_then(|node| {
+            let Node::Hit(hit) = node else { return None };
+            let (_, values) = self.sources.probe(hit.probe).values().filter(|(role, _)| *role == Role::Parameters)?;
+            Some(call_of(name, values, hit, self.length))
+        });
+        let text = parameters.unwrap_or_else(|| format!("{name}()"));
+        // A statement has all of its rows before those of its first callee.
+        let own_rows = self.rows.iter_mut().rev().take_while(|row| row.depth == scope.depth);
+        for Row { content, .. } in own_rows {
+            let Content::Code { file, line, notes, .. } = content else { break };
+            if self.sources.0[*file].line(*line).is_some_and(|code| code.contains(&format!("{name}("))) {
+                if !text.contains(" = ") || notes.add_callee(text.clone()) {
+                    return;
+                }
+                break;
+            }
+            if *line <= scope.latest_step {
+                break;
+            }
+        }
+        self.push(
+            call.first,
+            scope.depth,
+            self.sources.probe(call.first.probe).nesting,
+            Content::Remark(format!("calls {text}")),
+        );
     }
 
     /// Returns true if `hit` only says that a statement begins, and what it reads.

@@ -1,173 +1,162 @@
-//! Decides which turns are shown in full. The most important ones come first, until the listing fills a tall window.
+//! Builds the rows of a whole turn, and those of an origin.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::paths::Path;
-use super::rows::{Content, Folder, Row, Shown};
-use super::tree;
+use super::decisive::{Candidate, Decision};
+use super::folding::{Focus, Folding, Helpers, Path};
+use super::rows::{Content, Folder, Row};
+use super::tree::{self, Node};
 use crate::notes::Length;
-use crate::protocol::Trace;
-use crate::request::{Choice, Relevance};
-use crate::source::Sources;
+use crate::origins::slice::Slice;
+use crate::origins::steps::{Spot, Steps};
+use crate::probe::Kind;
+use crate::source::{Sources, file_number};
 
-/// A turn is shortened or left out if the listing would otherwise have more lines than this.
-const LINES_MAX: usize = 66;
-/// The same for a cited turn with lines that no other turn shows.
-const CITED_LINES_MAX: usize = 100;
-/// The most rows of one turn. A longer turn loses its middle.
-const ROWS_MAX: usize = 120;
+/// A turn with more rows than these folds the helpers that change nothing, and then those that decide nothing.
+const FOLDING: [(usize, Helpers); 2] = [(18, Helpers::Changing), (23, Helpers::Deciding)];
+/// The most rows of one turn. A longer turn loses the rows that are furthest from its mark.
+const ROWS_MAX: usize = 60;
 const VERBOSE_ROWS_MAX: usize = 1000;
+/// The greatest distance of a hit that keeps its helper from being folded.
+const DECIDING_DISTANCE: u32 = 40;
 
-#[derive(Default)]
-pub(super) struct Listing<'s> {
-    pub(super) sections: Vec<Section<'s>>,
-    pub(super) shown: Shown<'s>,
-    /// The number of related turns that are left out.
-    pub(super) omitted: usize,
-    /// True for the turns of a call, which are all shown.
-    is_of_call: bool,
-    /// The lines that have a row.
-    places: BTreeSet<(&'s str, usize)>,
+/// The rows of a turn, or some of them.
+pub(crate) struct Section<'r> {
+    pub(crate) rows: Vec<Row>,
+    /// The position of the row that gets the mark.
+    pub(crate) mark: Option<usize>,
+    pub(crate) folded_functions: BTreeSet<&'r str>,
 }
 
-/// A turn with its rows, of which there is at least one.
-pub(super) struct Section<'s> {
-    pub(super) trace: &'s Trace,
-    pub(super) cause: &'s str,
-    pub(super) is_marked: bool,
-    pub(super) rows: Vec<Row<'s>>,
-}
-
-struct Candidate<'s> {
-    trace: &'s Trace,
-    relevance: Relevance,
-    cause: &'s str,
-    /// The events for which the turn is chosen.
-    events: Vec<u64>,
-}
-
-impl<'s> Listing<'s> {
-    pub(super) fn of(sources: &'s Sources, choice: &'s Choice, traces: &'s [Trace], length: Length) -> Self {
-        let mut listing = Self { is_of_call: !choice.is_of_failure, ..Self::default() };
-        let mut candidates = candidates(sources, choice, traces);
-        // The first round takes the turns that have new lines. The others differ only in their values.
-        candidates.retain(|candidate| !listing.add(sources, candidate, length, true));
-        for candidate in &candidates {
-            listing.add(sources, candidate, length, false);
-        }
-        listing
-    }
-
-    /// Adds a turn, or counts it as omitted. Returns false instead if it `needs_new_line` and has none.
-    fn add(&mut self, sources: &'s Sources, candidate: &Candidate<'s>, length: Length, needs_new_line: bool) -> bool {
-        let Candidate { trace, relevance, cause, ref events } = *candidate;
-        let mut shown = self.shown.clone();
-        let folder =
-            Folder { sources, relevance, events, length, shown: &mut shown, in_turn: Path::new(), rows: Vec::new() };
-        let mut rows = folder.fold(&tree::of(sources, trace));
-        let Some(&Row { order, at, .. }) = rows.first() else { return true };
-
-        let is_essential = length == Length::Whole || relevance == Relevance::Marked || self.is_of_call;
-        let has_new_line = rows.iter().filter_map(Row::place).any(|place| !self.places.contains(&place));
-        if needs_new_line && !has_new_line && !is_essential {
-            return false;
-        }
-        let most = match (relevance, has_new_line) {
-            _ if is_essential => usize::MAX,
-            (Relevance::Idle | Relevance::Related, false) => 0,
-            (Relevance::Cited, true) => CITED_LINES_MAX,
-            _ => LINES_MAX,
+impl<'r> Section<'r> {
+    /// Lists the turn of `candidate`. A `panic` has the lines of its stack.
+    pub(super) fn of_turn(
+        candidate: &Candidate<'_>,
+        (steps, slice): (&Steps<'r>, &Slice),
+        decision: &Decision,
+        panic: Option<&[String]>,
+        length: Length,
+    ) -> Self {
+        let order_of = |hit: usize| steps.hits[hit].order;
+        let near = slice.spots.iter().filter(|(_, distance)| **distance <= DECIDING_DISTANCE);
+        let focus = Focus {
+            events: candidate.events.clone(),
+            essential: decision
+                .mark
+                .iter()
+                .map(|(hit, _)| hit)
+                .chain(&decision.iterations)
+                .copied()
+                .map(order_of)
+                .collect(),
+            deciding: near.map(|(spot, _)| order_of(spot.hit)).collect(),
         };
-        let used: usize = self.sections.iter().map(|section| section.rows.len() + 1).sum();
-        let count = rows.len();
-        if !is_essential && used + count >= LINES_MAX {
-            rows = self.without_known_lines(rows);
+        let nodes = nodes_of(steps, decision.end);
+        let fold = |helpers| {
+            let folding = Folding { sources: steps.sources, focus: &focus, helpers, shown: Path::new() };
+            let Folder { rows, folded_functions, .. } = Folder::fold(steps.sources, folding, length, &nodes);
+            let mut section = Self { rows, mark: None, folded_functions };
+            if let Some(stack) = panic {
+                section.drop_unreached(steps, stack);
+            }
+            let is_marked = |row: &Row| decision.mark.is_some_and(|(hit, line)| has(row, order_of(hit), line));
+            let last = section.rows.last().map(|row| row.orders[0]);
+            let is_routine = |row: &Row| {
+                matches!(row.content, Content::Code { is_routine: true, .. }) && Some(row.orders[0]) != last
+            };
+            section.rows.retain(|row| helpers == Helpers::All || !is_routine(row) || is_marked(row));
+            section.mark = section.rows.iter().position(is_marked);
+            section
+        };
+
+        let mut section = fold(if length == Length::Whole { Helpers::All } else { Helpers::Computing });
+        for (rows_max, helpers) in FOLDING {
+            if length != Length::Whole && section.rows.len() > rows_max {
+                section = fold(helpers);
+            }
         }
-        shorten(&mut rows, if length == Length::Whole { VERBOSE_ROWS_MAX } else { ROWS_MAX });
-        if used + rows.len() < most || relevance == Relevance::Cited && count == 1 {
-            self.shown = shown;
-        } else if relevance == Relevance::Cited {
-            rows = vec![Row { order, at, depth: 0, nesting: 0, content: Content::Lines(count) }];
-        } else {
-            self.omitted += 1;
-            return true;
-        }
-        self.places.extend(rows.iter().filter_map(Row::place));
-        self.sections.push(Section { trace, cause, is_marked: relevance == Relevance::Marked, rows });
-        true
+        section.unindent();
+        section.shorten(if length == Length::Whole { VERBOSE_ROWS_MAX } else { ROWS_MAX });
+        section
     }
 
-    /// Folds the rows whose lines already have a row, in this turn or in another, unless they enclose a new line.
-    fn without_known_lines(&self, rows: Vec<Row<'s>>) -> Vec<Row<'s>> {
-        let mut places = self.places.clone();
-        let mut is_kept = Vec::from_iter(rows.iter().map(|row| row.place().is_some_and(|place| places.insert(place))));
-        let mut inner = (0, 0);
-        for (row, is_kept) in rows.iter().zip(&mut is_kept).rev() {
-            *is_kept |= (row.depth, row.nesting) < inner;
-            if *is_kept {
-                inner = (row.depth, row.nesting);
+    /// Lists the `targets` of a turn, and the first rows of their `context` until there are `most`. No line appears twice.
+    pub(super) fn of_spots(steps: &Steps<'r>, targets: &[Spot], context: &[Spot], most: usize, length: Length) -> Self {
+        let focus = Focus::default();
+        let folding = Folding { sources: steps.sources, focus: &focus, helpers: Helpers::All, shown: Path::new() };
+        let all = Folder::fold(steps.sources, folding, length, &nodes_of(steps, None)).rows;
+        let row_of = |spot: &Spot| all.iter().position(|row| has(row, steps.hits[spot.hit].order, steps.line(*spot)));
+        let mut chosen = BTreeSet::from_iter(targets.iter().filter_map(row_of));
+        for row in context.iter().filter_map(row_of) {
+            let is_known = chosen.iter().any(|known| all[*known].place() == all[row].place());
+            if chosen.len() < most && !is_known && !matches!(all[row].content, Content::Code { is_routine: true, .. }) {
+                chosen.insert(row);
             }
         }
+        let rows = chosen.into_iter().map(|row| Row { depth: 0, nesting: 0, ..all[row].clone() });
+        Self { rows: rows.collect(), mark: None, folded_functions: BTreeSet::new() }
+    }
 
-        let mut kept: Vec<Row<'s>> = Vec::new();
-        let mut follows_folded = false;
-        for (row, is_kept) in rows.into_iter().zip(is_kept) {
-            match kept.last_mut().filter(|_| !is_kept && follows_folded) {
-                Some(last) => {
-                    last.content = Content::Lines(if let Content::Lines(count) = last.content { count + 1 } else { 2 });
-                    (last.depth, last.nesting) = (last.depth, last.nesting).min((row.depth, row.nesting));
-                }
-                None => kept.push(row),
-            }
-            follows_folded = !is_kept;
+    /// Returns true if a row shows `place`.
+    pub(super) fn shows(&self, sources: &Sources, place: &str) -> bool {
+        sources.locate(place).is_some_and(|place| self.rows.iter().any(|row| row.place() == Some(place)))
+    }
+
+    /// Adds `remark` after the rows.
+    pub(super) fn add_remark(&mut self, remark: String) {
+        let last =
+            self.rows.last().map(|last| Row { depth: 0, nesting: 0, content: Content::Remark(remark), ..last.clone() });
+        self.rows.extend(last);
+    }
+
+    /// Removes the lines of unfinished statements that come after the last one known to have been reached.
+    fn drop_unreached(&mut self, steps: &Steps<'_>, stack: &[String]) {
+        let stack = Vec::from_iter(stack.iter().filter_map(|place| steps.sources.locate(place)));
+        for statement in (0..steps.hits.len()).filter(|hit| steps.is_unfinished_statement(*hit)) {
+            let Kind::Step { lines, .. } = &steps.probe(statement).kind else { continue };
+            let file = file_number(steps.hits[statement].probe);
+            let in_stack =
+                stack.iter().filter(|(own, line)| *own == file && lines.contains(line)).map(|(_, line)| *line);
+            let inside = (statement..steps.hits.len()).filter(|hit| steps.call_of(*hit) == steps.call_of(statement));
+            let reached = in_stack.chain(inside.map(|hit| steps.probe(hit).line)).max().unwrap_or(0);
+            let order = steps.hits[statement].order;
+            self.rows.retain(|row| row.orders[0] != order || row.place().is_none_or(|(_, line)| line <= reached));
         }
-        kept
+    }
+
+    /// Removes the indentation that all outermost rows share.
+    fn unindent(&mut self) {
+        let shared = self.rows.iter().filter(|row| row.depth == 0).map(|row| row.nesting).min().unwrap_or(0);
+        self.rows.iter_mut().filter(|row| row.depth == 0).for_each(|row| row.nesting -= shared);
+    }
+
+    fn shorten(&mut self, most: usize) {
+        if self.rows.len() <= most {
+            return;
+        }
+        // The start tells why the turn runs, and the rows before the mark lead to it.
+        let head = most / 3;
+        let tail_end = self.mark.map_or(self.rows.len(), |mark| (mark + most / 6).clamp(most, self.rows.len()));
+        for range in [tail_end..self.rows.len(), head..tail_end - (most - head)] {
+            if range.len() > 1 {
+                let content = Content::Remark(format!("{} lines are left out", range.len()));
+                let remark = Row { content, ..self.rows[range.start].clone() };
+                self.mark = self.mark.map(|mark| if mark >= range.end { mark + 1 - range.len() } else { mark });
+                self.rows.splice(range, [remark]);
+            }
+        }
     }
 }
 
-/// Returns the turns in descending order of importance.
-fn candidates<'s>(sources: &Sources, choice: &'s Choice, traces: &'s [Trace]) -> Vec<Candidate<'s>> {
-    let end = |trace: &Trace| trace.last.back().or(trace.first.last()).map_or(0, |hit| hit.order);
-    let of_run = traces.iter().filter(|trace| !trace.is_of_copy).filter_map(|trace| {
-        let chosen = choice.turns.iter().filter(|chosen| chosen.turn == trace.turn);
-        let main = chosen.clone().min_by_key(|chosen| Reverse(chosen.relevance))?;
-        let events = chosen.map(|chosen| chosen.event).collect();
-        Some(Candidate { trace, relevance: main.relevance, cause: &main.cause, events })
-    });
-    let mut all = Vec::from_iter(of_run);
-
-    // Of a server that was started from a copy, only the constructor and the thread that ran last matter.
-    let mut copies = traces.iter().filter(|trace| trace.is_of_copy);
-    let constructor = copies.next().map(|trace| (trace, Relevance::Marked));
-    let latest = copies.max_by_key(|trace| end(trace)).map(|trace| (trace, Relevance::Cited));
-    let cause = "runs when the test starts it from a copy of the disk";
-    let of_copy = constructor.into_iter().chain(latest);
-    all.extend(of_copy.map(|(trace, relevance)| Candidate { trace, relevance, cause, events: Vec::new() }));
-
-    // A cause is more likely just before the marked turn than long before it, or after it.
-    let marked = all.iter().find(|candidate| candidate.relevance == Relevance::Marked);
-    let pivot = marked.map_or(u64::MAX, |marked| end(marked.trace));
-    let crate_of = |trace: &Trace| sources.file_of(trace.first.first()?.probe).crate_folder();
-    let tested_crate = marked.and_then(|marked| crate_of(marked.trace)).or(choice.tested_crate.as_deref());
-    let is_in_lower_layer =
-        |it: &Candidate<'_>| it.relevance != Relevance::Marked && crate_of(it.trace) != tested_crate;
-    all.sort_by_key(|it| {
-        (is_in_lower_layer(it), Reverse(it.relevance), end(it.trace) > pivot, end(it.trace).abs_diff(pivot))
-    });
-    all.iter_mut()
-        .filter(|it| is_in_lower_layer(it))
-        .for_each(|it| it.relevance = it.relevance.min(Relevance::Related));
-    // Even without a mark, the most important turn is shown in detail.
-    if let Some(first) = all.first_mut().filter(|_| choice.is_of_failure) {
-        first.relevance = Relevance::Marked;
-    }
-    all
+fn nodes_of<'r>(steps: &Steps<'r>, end: Option<usize>) -> Vec<Node<'r>> {
+    let hits = &steps.trace.hits;
+    tree::of(
+        steps.sources,
+        &steps.hits[..end.unwrap_or(steps.hits.len())],
+        (hits.omitted > 0).then_some(hits.first.len()),
+    )
 }
 
-fn shorten(rows: &mut Vec<Row<'_>>, most: usize) {
-    if rows.len() > most {
-        let omitted = rows.drain(most / 2 + 1..rows.len() - most / 2).count() + 1;
-        rows[most / 2].content = Content::Remark(format!("{omitted} lines are left out"));
-    }
+fn has(row: &Row, order: u64, line: usize) -> bool {
+    row.place().is_some_and(|(_, own)| own == line) && row.orders.contains(&order)
 }

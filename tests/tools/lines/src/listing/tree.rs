@@ -3,8 +3,9 @@
 use std::iter::Peekable;
 use std::ops::RangeInclusive;
 
+use probed::protocol::{Former, Hit};
+
 use crate::probe::{Kind, Role};
-use crate::protocol::{Hit, Trace};
 use crate::source::{Sources, in_same_file};
 
 pub(super) enum Node<'a> {
@@ -23,7 +24,9 @@ pub(super) struct Group<'a> {
     pub(super) nodes: Vec<Node<'a>>,
     /// The thread's latest event at the end of the group, or `None` if the turn ends inside it.
     pub(super) last_event: Option<u64>,
-    /// True if something inside assigns to a field or an element.
+    /// The order of the first hit after the group.
+    pub(super) end: u64,
+    /// True if something inside gives a field or an element another value.
     pub(super) assigns: bool,
     /// True if something inside may change state: it assigns, `matters`, or records an event, as a lock does.
     pub(super) has_effect: bool,
@@ -39,13 +42,12 @@ impl<'a> Group<'a> {
     }
 }
 
-pub(super) fn of<'a>(sources: &Sources, trace: &'a Trace) -> Vec<Node<'a>> {
-    if trace.omitted == 0 {
-        return Parser { sources, hits: trace.first.iter().chain(&trace.last).peekable() }.all();
-    }
-    let mut nodes = Parser { sources, hits: trace.first.iter().peekable() }.all();
-    nodes.extend(trace.last.front().map(Node::Gap));
-    nodes.extend(Parser { sources, hits: trace.last.iter().peekable() }.all());
+/// Groups `hits`. If some are omitted, `gap` is the position of the first one after those.
+pub(super) fn of<'a>(sources: &Sources, hits: &[&'a Hit], gap: Option<usize>) -> Vec<Node<'a>> {
+    let (first, last) = hits.split_at(gap.unwrap_or(hits.len()).min(hits.len()));
+    let mut nodes = Parser { sources, hits: first.iter().copied().peekable() }.all();
+    nodes.extend(last.first().copied().map(Node::Gap));
+    nodes.extend(Parser { sources, hits: last.iter().copied().peekable() }.all());
     nodes
 }
 
@@ -67,7 +69,7 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
     /// Reads hits until the current call returns, or until one is outside the probes of `iteration`.
     fn sequence(&mut self, iteration: Option<RangeInclusive<u64>>) -> Vec<Node<'a>> {
         let sources = self.sources;
-        let is_call = |hit: &Hit| matches!(sources.probe(hit.probe).kind, Kind::Function { .. } | Kind::Closure { .. });
+        let is_call = |hit: &Hit| sources.probe(hit.probe).kind.is_call();
         let is_inside = |hit: &Hit| is_call(hit) || iteration.as_ref().is_none_or(|probes| probes.contains(&hit.probe));
         let crate_of = |hit: &Hit| sources.file_of(hit.probe).crate_folder();
         let mut nodes = Vec::new();
@@ -103,13 +105,21 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
         };
         let last_event = end.map(|end| end.event);
         let has_effect = matters || last_event != Some(first.event);
-        let mut group =
-            Group { first, nodes: Vec::new(), last_event, assigns: false, has_effect, computes, leaves_crate: false };
+        let end = end.map_or(u64::MAX, |end| end.order);
+        let mut group = Group {
+            first,
+            nodes: Vec::new(),
+            last_event,
+            end,
+            assigns: false,
+            has_effect,
+            computes,
+            leaves_crate: false,
+        };
         for node in &nodes {
             match node {
                 Node::Hit(hit) => {
-                    group.assigns |=
-                        matches!(self.sources.probe(hit.probe).kind, Kind::Values { role: Role::State, .. });
+                    group.assigns |= changes_state(self.sources, hit);
                 }
                 Node::Call(inner) | Node::Iteration(inner) => {
                     group.assigns |= inner.assigns;
@@ -121,4 +131,11 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
         }
         Group { nodes, has_effect: group.has_effect || group.assigns, ..group }
     }
+}
+
+/// Returns true if `hit` may have given a field or an element another value.
+pub(super) fn changes_state(sources: &Sources, hit: &Hit) -> bool {
+    let Some((Role::State | Role::Changed(_), values)) = sources.probe(hit.probe).values() else { return false };
+    let is_field = values.iter().any(|named| !named.place.fields.is_empty() || named.label.starts_with('*'));
+    is_field && hit.values.iter().any(|value| value.former != Former::Same)
 }

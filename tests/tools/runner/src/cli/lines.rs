@@ -1,31 +1,35 @@
-//! Implements the first half of `lab why --lines` and `lab why --line`: it records the ordinary run, and chooses what to
-//! list. The package `lines`, which is built on demand, does the rest. Its `request.rs` defines what it is told.
+//! Implements the first half of a listing of the student's code: it records the ordinary run, and asks the package
+//! `lines`, which is built on demand, to do the rest.
 
+use std::collections::BTreeSet;
 use std::io::IsTerminal;
-use std::path::Path;
 use std::process::ExitCode;
 
-use grading::suites::Registry;
+use grading::suites::{LabTest, Registry};
 use labsim::moments::Moment;
 use labsim::record::Record;
 use plumbing::build_output::build_options;
 use plumbing::cargo::{self, Program};
-use serde_json::{Value, json};
-use story::ChosenTurns;
+use plumbing::listing_request::{self as request, Choice, Identity, Repetition, Request, Turn};
+use story::Turns;
 
-use super::run_selector::RunSelector;
-use super::workspace;
+use super::run_selector::{RunSelector, SelectedRun};
+use super::{registry_with, workspace};
 use crate::debug::moments::{self, Visit};
 use crate::run::own_test::OwnTest;
 use crate::run::paths::lab_folder;
 use crate::run::printed_lines::with_printed_lines;
+use crate::run::sources::quoted_path;
 use crate::run::{Report, Run, once, provided_code, submission};
+use crate::worker::locate_change;
 
 /// What to list.
 pub(super) enum Question {
     Failure,
     Call(u64),
+    At(u64),
     Line { place: String, server: Option<String> },
+    Field { name: String, server: Option<String> },
 }
 
 pub(super) fn list(
@@ -35,104 +39,156 @@ pub(super) fn list(
     is_verbose: bool,
 ) -> Result<ExitCode, String> {
     let root = workspace()?;
-    if OwnTest::current().is_some() || submission::is_graded() {
-        return Err("--lines and --line do not support your own tests; use `cargo lab debug` instead".to_owned());
+    if submission::is_graded() {
+        return Err("your code cannot be listed while it is graded; run this command in your workspace".to_owned());
     }
     if !Program::LINES.is_in(&root) {
         return Err(format!("{} is missing; restore it with `lab starter . --update`", Program::LINES.folder));
     }
     let selected = selector.choose(registry)?;
     let tried = selected.try_out();
-    if tried.as_ref().is_some_and(|tried| !tried.run.can_be_recorded()) {
-        return Err("this run hangs or crashes its process, so it cannot be repeated exactly; its report says where, \
-                    and `cargo lab debug` can stop it there"
-            .to_owned());
-    }
-    let prints = tried.is_some_and(|tried| !tried.run.output.is_empty());
-    let ((report, record), visits) = moments::collect(None, || capturing(prints, || selected.record_here()));
-
-    let question = match question {
-        Question::Line { place, server } => {
-            let node = server.map(|name| story::events::find_node(&record, &name)).transpose()?;
-            json!({ "line": { "place": place, "node": node } })
+    let prints = tried.as_ref().is_some_and(|tried| !tried.run.output.is_empty());
+    let (report, record, visits) = match tried.filter(|tried| !tried.run.can_be_recorded() || tried.run.loops_forever())
+    {
+        Some(tried) if tried.run.loops_forever() => (tried, Record::default(), Vec::new()),
+        Some(_) => {
+            return Err(
+                "this run blocks, crashes its process or exceeds a limit, so it cannot be repeated exactly; its \
+                        report says where, and `cargo lab debug` can stop it there"
+                    .to_owned(),
+            );
         }
-        Question::Call(call) => json!({ "turns": turns(&report, &record, &visits, Some(call))? }),
-        Question::Failure => json!({ "turns": turns(&report, &record, &visits, None)? }),
+        None => capturing(prints, || record_with_mark(&selected, matches!(question, Question::Failure))),
     };
-    let program = std::env::current_exe().unwrap_or_default();
-    let options = build_options(&program).unwrap_or_default();
-    let folder = root.join(lab_folder()).join("lines");
-    let request = json!({
-        "root": root.to_string_lossy(),
-        "folder": folder.to_string_lossy(),
-        "build_options": Vec::from_iter(options.iter().map(|option| option.to_string_lossy())),
-        "files": provided_code::own_files(selected.job.case.test.part.name, &record),
-        "run": selector.arguments(&selected),
-        "prints": prints,
-        "identity": identity(&report.run),
-        "nodes": record.nodes,
-        "exit_code": report.run.kind().map_or(0, |kind| kind.exit_code()),
-        "is_verbose": is_verbose,
-        "question": question,
+
+    let turn_of = turns_of_events(&visits);
+    let turns = Turns::new(&record, &turn_of);
+    let arguments = selector.arguments(&selected);
+    let options = build_options(&std::env::current_exe().unwrap_or_default()).unwrap_or_default();
+    let own_test = OwnTest::current().map(|test| request::OwnTest {
+        name: test.name.clone(),
+        selection: test.selection.to_vec(),
+        arguments: test.prefix(),
     });
-    hand_over(&root, &folder, &request)
+    hand_over(&Request {
+        question: resolved(question, &report, &record, &turns)?,
+        inputs: turns.inputs(),
+        folder: root.join(lab_folder()).join("lines"),
+        root,
+        build_options: options.iter().map(|option| option.to_string_lossy().into_owned()).collect(),
+        files: own_files(&report.run, &record),
+        command: command(&arguments),
+        run: Repetition {
+            arguments,
+            own_test,
+            prints,
+            identity: identity(&report.run),
+            hangs: report.run.loops_forever(),
+        },
+        nodes: record.nodes.clone(),
+        exit_code: report.run.kind().map_or(0, |kind| kind.exit_code()),
+        is_verbose,
+    })
 }
 
-/// Chooses the turns of `call`, or else those behind the failure.
-fn turns(report: &Report, record: &Record, visits: &[Visit], call: Option<u64>) -> Result<Value, String> {
-    // Events are numbered from 1, and each is a moment.
-    let of_events = Vec::from_iter(visits.iter().filter_map(|visit| match visit.moment {
-        Moment::Event(number) => Some((number, visit.turn?)),
-        _ => None,
-    }));
-    let turn_of = |event: u64| Some(of_events[of_events.binary_search_by_key(&event, |(number, _)| *number).ok()?].1);
-    let id_of = |event| turn_of(event).map(|turn| u64::from(turn.thread) << 32 | u64::from(turn.waits));
+/// Records the run with its moments. If it `needs_mark`, its report marks the same statement as that of `lab run`.
+fn record_with_mark(selected: &SelectedRun, needs_mark: bool) -> (Report, Record, Vec<Visit>) {
+    let ((mut report, record), visits) = moments::collect(None, || selected.record_here());
+    locate_change(&mut report, &record, None);
+    if let Some(change) = report.change.as_ref().filter(|_| needs_mark) {
+        let (_, statement) = once::probe(selected.job, selected.trial().as_ref(), change);
+        locate_change(&mut report, &record, statement.as_ref());
+    }
+    (report, record, visits)
+}
 
-    let chosen = match (call, report.run.finding().zip(report.story.as_ref())) {
-        (Some(call), _) => story::explain_call(record, call).map(|_| ChosenTurns::of_call(record, call, &id_of))?,
-        (None, Some((finding, story))) => {
-            ChosenTurns::of_failure((record, report.run.stats.servers), finding, story, report.origin.as_ref(), &id_of)
+fn turns_of_events(visits: &[Visit]) -> impl Fn(u64) -> Option<Turn> {
+    let mut turns = Vec::new();
+    for visit in visits {
+        if let (Moment::Event(number), Some(turn)) = (visit.moment, visit.turn) {
+            let node = turn.node.map(|node| node.0);
+            turns.resize(turns.len().max(number as usize + 1), None);
+            turns[number as usize] = Some(Turn { copy: 0, thread: turn.thread, waits: turn.waits, node });
         }
-        (None, None) => {
-            let warning = if report.run.warnings.is_empty() { "" } else { "add --strict to list its warning's code, " };
-            return Err(format!(
-                "this run passes; {warning}add --call NUMBER to list the code of an RPC, or use --line FILE:LINE"
-            ));
-        }
+    }
+    move |event| *turns.get(event as usize)?
+}
+
+/// Answers the part of `question` that needs the record.
+fn resolved(
+    question: Question,
+    report: &Report,
+    record: &Record,
+    turns: &Turns<'_>,
+) -> Result<request::Question, String> {
+    if report.run.loops_forever()
+        && matches!(
+            question,
+            Question::Call(_) | Question::Line { server: Some(_), .. } | Question::Field { server: Some(_), .. }
+        )
+    {
+        return Err(
+            "this run never ends, so it has no record of its calls and servers; omit --call and --server".to_owned()
+        );
+    }
+    let node = |server: Option<String>| {
+        let Some(name) = server else { return Ok(None) };
+        let server = story::events::find_server(record, report.run.stats.servers, &name).map(|node| node as u64);
+        story::events::find_node(record, &name).or_else(|error| server.or(Err(error))).map(|node| Some(node as u32))
     };
-    let turns = chosen.turns.iter().filter_map(|chosen| {
-        let turn = turn_of(chosen.event)?;
-        Some(json!({
-            "turn": { "thread": turn.thread, "waits": turn.waits, "node": turn.node.map(|node| node.0) },
-            "event": chosen.event,
-            "relevance": format!("{:?}", chosen.relevance),
-            "cause": chosen.cause,
-        }))
-    });
-    let copy = chosen.copy.map(|(event, server)| json!({ "event": event, "server": server }));
-    let finding = report.run.finding().filter(|_| call.is_none());
-    Ok(json!({
-        "turns": Vec::from_iter(turns),
-        "copy": copy,
-        "is_of_failure": call.is_none(),
-        "mark": finding.and(report.marked_place()),
-        "tested_crate": provided_code::crate_of(report.run.job.case.test.part.name),
-    }))
+    Ok(match question {
+        Question::Failure => request::Question::Failure(choice_for_failure(report, turns)?),
+        Question::Call(call) => {
+            request::Question::Call(story::explain_call(record, call).map(|_| turns.of_call(call))?)
+        }
+        Question::At(order) => request::Question::At(order),
+        Question::Line { place, server } => request::Question::Line(place, node(server)?),
+        Question::Field { name, server } => request::Question::Field(name, node(server)?),
+    })
+}
+
+fn choice_for_failure(report: &Report, turns: &Turns<'_>) -> Result<Choice, String> {
+    let Some(finding) = report.run.finding() else {
+        let warning = if report.run.warnings.is_empty() { "" } else { "add --strict to list its warning's code, " };
+        return Err(format!(
+            "this run passes; {warning}add --call NUMBER to list the code of an RPC, or use --line FILE:LINE or --field NAME"
+        ));
+    };
+    let Some(story) = &report.story else { return Ok(Choice::default()) };
+    Ok(Choice {
+        mark: report.marked_place().map(str::to_owned),
+        label: report.marked_statement().map(|statement| statement.label.clone()),
+        tested_crate: provided_code::crate_of(report.run.job.case.test.part.name).map(str::to_owned),
+        ..turns.of_failure(report.run.stats.servers, finding, story, report.origin.as_ref())
+    })
+}
+
+fn own_files(run: &Run, record: &Record) -> Vec<String> {
+    let stack = run.caused_by().and_then(|by| by.backtrace.as_deref()).unwrap_or_default();
+    let mut places = BTreeSet::from_iter(stack.lines().filter_map(|frame| Some(frame.rsplit_once(" at ")?.1)));
+    places.extend(provided_code::places_in(record));
+    provided_code::own_files(run.job.case.test.part.name, &places).into_iter().map(str::to_owned).collect()
+}
+
+/// Returns the command that asks about the run which `arguments` select.
+fn command(arguments: &[String]) -> String {
+    let flags = arguments[1..].iter().map(|flag| format!(" {}", flag.replace("--seed=", "--seed ")));
+    format!("cargo lab why {}{}", quoted_path(&arguments[0]), String::from_iter(flags))
 }
 
 /// Builds the package `lines`, and lets it answer `request`.
-fn hand_over(root: &Path, folder: &Path, request: &Value) -> Result<ExitCode, String> {
-    let file = folder.join(format!("request-{}.json", std::process::id()));
-    let written = std::fs::create_dir_all(folder).and_then(|()| std::fs::write(&file, request.to_string()));
+fn hand_over(request: &Request) -> Result<ExitCode, String> {
+    let file = request.folder.join(format!("request-{}.json", std::process::id()));
+    let json = serde_json::to_vec(request).map_err(|error| format!("cannot pass on the workspace's path: {error}"))?;
+    let written = std::fs::create_dir_all(&request.folder).and_then(|()| std::fs::write(&file, json));
     written.map_err(|error| format!("cannot write {}: {error}", file.display()))?;
     eprintln!("note: building a copy of your code with probes; your files do not change");
     let quiet = (!std::io::stderr().is_terminal()).then_some("--quiet");
-    Program::LINES.run(cargo::command().arg("run").args(quiet), root, &[file.into()]).map_err(cargo::unstarted)
+    Program::LINES.run(cargo::command().arg("run").args(quiet), &request.root, &[file.into()]).map_err(cargo::unstarted)
 }
 
-/// Returns a text that is equal for two runs if they perform the same operations, and both pass or both fail.
-fn identity(run: &Run) -> String {
-    format!("{:016x} {} {}", run.stats.hash, run.stats.steps, run.failure().is_some())
+fn identity(run: &Run) -> Identity {
+    Identity { hash: run.stats.hash, operations: run.stats.steps, fails: run.failure().is_some() }
 }
 
 /// Calls `run`. If the run `prints`, its output becomes events, which keeps that output out of the listing.
@@ -140,13 +196,17 @@ fn capturing<T>(prints: bool, run: impl FnOnce() -> T) -> T {
     if prints { with_printed_lines(run) } else { run() }
 }
 
-/// Repeats the run that `arguments` select in this program, which has probes. Returns the text that identifies the run.
-/// `prints` says whether the run prints anything.
+/// Repeats a run in this program, which has probes, and returns its identity. It may be a run of the student's `own_test`.
 ///
 /// # Errors
 ///
-/// If the arguments do not select a run.
-pub fn repeat_with_probes(arguments: Vec<String>, prints: bool) -> Result<String, String> {
-    let selected = RunSelector::parse(arguments).ok_or("the arguments name no run")?.choose(&Registry::labs())?;
-    Ok(identity(&capturing(prints, || once::repeat_with_probes(selected.job, selected.trial().as_ref()))))
+/// If there is no such run, or if it reaches one of the limits of this machine.
+pub fn repeat_with_probes(run: &Repetition, own_test: Option<&'static LabTest>) -> Result<Identity, String> {
+    let selector = RunSelector::parse(run.arguments.clone()).ok_or("the arguments name no run")?;
+    let selected = selector.choose(&own_test.map_or_else(Registry::labs, registry_with))?;
+    let repeated = capturing(run.prints, || once::repeat_with_probes(selected.job, selected.trial().as_ref()));
+    match repeated.finding().filter(|_| !repeated.has_ended_cleanly()) {
+        Some(finding) if run.hangs || identity(&repeated) != run.identity => Err(finding.sentence()),
+        _ => Ok(identity(&repeated)),
+    }
 }

@@ -16,6 +16,7 @@ mod debug;
 mod diff;
 mod event_log;
 mod explain;
+mod field;
 mod harm;
 mod history;
 mod lines;
@@ -102,15 +103,20 @@ pub fn main() -> ExitCode {
 /// Runs a `lab` command that was forwarded to this test executable, which contains the student's own `test`.
 pub(crate) fn main_in_own_test(test: &'static LabTest) -> ! {
     own_test_commands::swap_output_streams();
+    let code = main_with(&registry_with(test));
+    // An `ExitCode` does not reveal its number.
+    let number = (0..=u8::MAX).find(|number| ExitCode::from(*number) == code);
+    labsim::exit(number.unwrap_or(USAGE).into())
+}
+
+/// Returns the labs' tests together with the student's own `test`.
+fn registry_with(test: &'static LabTest) -> Registry {
     let mut registry = Registry::labs();
     registry.tests.push(test);
     if registry.parts.iter().all(|part| part.name != test.part.name) {
         registry.parts = [registry.parts, &[test.part]].concat().leak();
     }
-    let code = main_with(&registry);
-    // An `ExitCode` does not reveal its number.
-    let number = (0..=u8::MAX).find(|number| ExitCode::from(*number) == code);
-    labsim::exit(number.unwrap_or(USAGE).into())
+    registry
 }
 
 /// Returns the words that follow `cargo lab` in the user's command.

@@ -10,11 +10,11 @@ use std::process::ExitCode;
 
 use clap::Args;
 use guide::stub::Stub;
-use labsim::node::NodeId;
 use labsim::record::Record;
 use plumbing::output_file::OutputFile;
 
 use super::event_log::{Log, LogOptions};
+use super::field::{self, Field};
 use super::lines::{self, Question};
 use super::outputs::{EVENTS, is_stdout_taken, page, show};
 use super::run_selector::RunSelector;
@@ -23,7 +23,7 @@ use crate::report::{self, Style};
 use crate::run::logger_detection::Logging;
 use crate::run::{Report, logger, variable};
 use grading::suites::Registry;
-use story::events::{LogFilter, Recorded, find_server, read_ndjson, topology, why};
+use story::events::{LogFilter, Recorded, ViewField, read_ndjson};
 
 /// Replay one run and record its events.
 #[derive(Args)]
@@ -52,12 +52,15 @@ pub(super) struct Why {
     #[command(flatten)]
     run: RunSelector,
     /// List the lines of your code behind the failure, with their values. With --call, list the lines of that RPC
-    #[arg(long, conflicts_with_all = ["entry", "server", "field"])]
+    #[arg(long, conflicts_with = "entry")]
     lines: bool,
+    /// List the turn at this position of the run, and where its values come from. Listings print these numbers
+    #[arg(long, value_name = "NUMBER", conflicts_with_all = ["line", "call", "entry", "server", "field"], allow_negative_numbers = true)]
+    at: Option<u64>,
     /// List the executions of this line of your code, with their values
     #[arg(long, value_name = "FILE:LINE", conflicts_with_all = ["lines", "call", "entry", "field"])]
     line: Option<String>,
-    /// With --lines or --line, also list what would be folded
+    /// In a listing of your code, also show what would be folded
     #[arg(short, long)]
     verbose: bool,
     /// The number of the RPC to explain, as `replay --log calls` lists it
@@ -69,8 +72,9 @@ pub(super) struct Why {
     /// The server to trace, such as 0 or S0, or g1/S0 for a server in a named group. With --entry, selects its group
     #[arg(long)]
     server: Option<String>,
-    /// The state field to trace: term, role, vote, log, snapshot, commit, applied, saved, match or timer
-    #[arg(long, requires = "server")]
+    /// List the writes of a field of your code, such as `matched` or `Peer.matched`. Without --lines, a field of the view
+    /// is traced from the record instead: term, role, vote, log, snapshot, commit, applied, saved, match or timer
+    #[arg(long, value_name = "NAME")]
     field: Option<String>,
 }
 
@@ -137,20 +141,31 @@ impl Replay {
 
 impl Why {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
-        if let Some(place) = self.line {
-            return lines::list(registry, &self.run, Question::Line { place, server: self.server }, self.verbose);
+        let list = |question| lines::list(registry, &self.run, question, self.verbose);
+        let server = self.server.clone();
+        if let Some(place) = self.line.clone() {
+            return list(Question::Line { place, server });
         }
-        if self.lines {
-            return lines::list(registry, &self.run, self.call.map_or(Question::Failure, Question::Call), self.verbose);
+        if let Some(name) = self.field.clone() {
+            return match Field::named(&name, self.lines)? {
+                Field::OfView(field) => self.trace_view(registry, field, name),
+                Field::Own => list(Question::Field { name, server }),
+            };
         }
-        if self.call.is_none() && self.entry.is_none() && self.field.is_none() {
+        if self.lines && server.is_some() {
+            return Err("--server narrows --line or --field; omit it, or add one of those".to_owned());
+        }
+        if self.lines || self.at.is_some() {
+            return list(self.at.map(Question::At).or(self.call.map(Question::Call)).unwrap_or(Question::Failure));
+        }
+        if self.call.is_none() && self.entry.is_none() {
             return Err("pass --lines to list the code behind the failure, --line FILE:LINE to list a line's values, \
-                        --call NUMBER to explain an RPC, --entry INDEX to follow a log entry, or --server and \
-                        --field to trace a field"
+                        --field NAME to list a field's writes, --call NUMBER to explain an RPC, or --entry INDEX to \
+                        follow a log entry"
                 .to_owned());
         }
         // Read the events from the file. Rerunning its seed in this build might give another run.
-        if self.field.is_none() && self.run.is_record() {
+        if self.run.is_record() {
             let recorded = read_record(Path::new(&self.run.what))?;
             print(&self.answer(&recorded.record, recorded.servers())?);
             return Ok(exit_code(recorded.finding().map(|broken| broken.kind)));
@@ -163,13 +178,28 @@ impl Why {
     }
 
     fn answer(&self, record: &Record, servers: usize) -> Result<String, String> {
-        let server = self.server.as_deref();
-        match (self.call, self.entry, server.zip(self.field.as_deref())) {
-            (Some(call), ..) => story::explain_call(record, call),
-            (_, Some(index), _) => story::explain_entry(record, servers, server, index),
-            (.., Some((server, field))) => field_changes(record, servers, server, field),
-            (None, None, None) => unreachable!("`execute` requires a question, and clap requires a server for a field"),
+        match self.call {
+            Some(call) => story::explain_call(record, call),
+            None => story::explain_entry(record, servers, self.server.as_deref(), self.entry.unwrap_or_default()),
         }
+    }
+
+    /// Lists the changes of a field of the view. If the server has no view, lists the student's field of that `name`.
+    fn trace_view(&self, registry: &Registry, field: ViewField, name: String) -> Result<ExitCode, String> {
+        let (result, record) = self.run.choose(registry)?.recorded_once();
+        let Some(record) = record else { return Ok(without_record(&result, false, false)) };
+        let Some(changes) = field::changes_in_view((field, &name), self.server.as_deref(), &result.run, &record)?
+        else {
+            return lines::list(
+                registry,
+                &self.run,
+                Question::Field { name, server: self.server.clone() },
+                self.verbose,
+            );
+        };
+        print(&changes);
+        note_dropped_events(&record);
+        Ok(exit(&result))
     }
 }
 
@@ -183,21 +213,6 @@ fn read_record(path: &Path) -> Result<Recorded, String> {
     }
     note_dropped_events(&recorded.record);
     Ok(recorded)
-}
-
-/// Lists the changes to a field of a server's state. `servers` is the number of servers in the test's setup.
-fn field_changes(record: &Record, servers: usize, server: &str, field: &str) -> Result<String, String> {
-    let node = find_server(record, servers, server)?;
-    let server = &record.nodes[node];
-    if topology(record, servers).locate(NodeId(node as u32)).is_some_and(|(group, _)| !group.is_raft) {
-        return Err(format!("`why` traces only Raft state, and {server} does not run Raft; try `replay --log short`"));
-    }
-    let lines = why(record, record.nodes.len(), node, field)?;
-    if lines.is_empty() {
-        let scope = if record.dropped == 0 { "this run" } else { "the recorded part of this run" };
-        return Ok(format!("{server}'s {field} did not change in {scope}\n"));
-    }
-    Ok(lines.iter().map(|line| format!("{line}\n")).collect())
 }
 
 /// Returns a copy of `record` that contains only the program's printed lines and `log` messages.

@@ -4,7 +4,6 @@
 //! of which is the command that reproduces the run. `--verbose` and the HTML page add the notes from `extra_notes.rs`.
 
 use grading::check::{Class, Code, Finding, Kind, RuleId};
-use grading::suites;
 use story::Story;
 
 use super::diagnostic::{Diagnostic, MOMENT_WIDTH, Note, SourceLines, Style, suits_as_title};
@@ -223,11 +222,11 @@ fn next_steps(report: &Report, is_warning: bool, style: Style) -> Vec<Note> {
     notes
 }
 
-/// Returns the command that lists the code behind the failure. It needs a recorded run of one of the labs' own tests.
+/// Returns the command that lists the code behind the failure. The run must be recorded, or end in an endless loop.
 fn lines_command(report: &Report) -> Option<String> {
     let Job { case, .. } = report.run.job;
-    let is_of_labs = case.file.is_some() || suites::find(case.test.name).is_some_and(|it| std::ptr::eq(it, case.test));
-    let can_list = is_of_labs && report.story.is_some() && report.run.can_be_recorded();
+    let is_known = case.file.is_some() || own_test::is_known_to_lab(case.test);
+    let can_list = is_known && (report.story.is_some() && report.run.can_be_recorded() || report.run.loops_forever());
     can_list.then(|| format!("cargo lab why {} --lines", report.command_arguments()))
 }
 

@@ -10,6 +10,7 @@
 mod captured_output;
 mod continuation;
 mod determinism;
+mod endless_loop;
 mod flood;
 mod hang;
 mod harm_planner;

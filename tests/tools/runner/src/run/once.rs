@@ -23,7 +23,7 @@ use super::record_budget::RecordSize;
 use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
 use super::statement::{Change, Probe, Statement};
 use super::transcript::Transcript;
-use super::{determinism, flood, hang, logger, machine_delay, printed_lines, variable};
+use super::{determinism, endless_loop, flood, hang, logger, machine_delay, printed_lines, variable};
 
 /// The maximum number of threads in a run. Linux lets a process map about 32,000 stacks, which concurrent runs share.
 const THREAD_LIMIT: usize = 10_000;
@@ -256,7 +256,12 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
             match ended.result {
                 Ok(_) => {}
                 Err(failure) if is_after_kill(&failure, &artifacts) => run.remarks.extend(remark_on_panic(&failure)),
-                Err(failure) => run.outcome = outcome_of(failure, ended.notes, &artifacts, &log),
+                Err(mut failure) => {
+                    if ended.abandoned {
+                        endless_loop::mark(&mut failure);
+                    }
+                    run.outcome = outcome_of(failure, ended.notes, &artifacts, &log);
+                }
             }
             (trace, record) = (ended.trace, ended.record);
         }
@@ -280,7 +285,6 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
     let cpu_limit = limit_from("LAB_CPU_LIMIT_MS").unwrap_or(cpu_limit);
     // Allow for the overhead of recording and of probes, which must not make the run exceed its limit.
     let cpu_limit = if options.record { cpu_limit * 4 } else { cpu_limit };
-    let cpu_limit = if options.has_line_probes { cpu_limit * 4 } else { cpu_limit };
     let limits = Config { cpu_limit, thread_limit: THREAD_LIMIT, ..Config::seed(job.seed) };
     let full = Config {
         rules: labsim::Rules::STRICT,
@@ -295,6 +299,16 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
         step_limit: options.trial.map_or(u64::MAX, |trial| trial.step_limit).min(limits.step_limit),
         ..limits
     };
+    if options.has_line_probes {
+        // The copy is not optimized, so its loops are slower and its frames are larger.
+        let Config { cpu_limit, stall_limit, stack_bytes, .. } = full;
+        return Config {
+            cpu_limit: cpu_limit * 4,
+            stall_limit: stall_limit * 4,
+            stack_bytes: stack_bytes * 32,
+            ..full
+        };
+    }
     if options.is_brief { hang::shortened(full) } else { full }
 }
 

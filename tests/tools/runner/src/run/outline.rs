@@ -13,6 +13,8 @@ pub(crate) struct Outline {
     brackets: Vec<RangeInclusive<usize>>,
     /// The rows of each function with a body. Outer functions come first.
     functions: Vec<RangeInclusive<usize>>,
+    /// The rows of each loop. Outer loops come first.
+    loops: Vec<RangeInclusive<usize>>,
     /// The column at which the latest token ends.
     column: usize,
 }
@@ -34,6 +36,11 @@ impl Outline {
         self.functions.iter().rfind(|rows| rows.contains(&row)).map(|rows| *rows.start())
     }
 
+    /// Returns the row at which the innermost loop around `row` begins.
+    pub(crate) fn loop_start(&self, row: usize) -> Option<usize> {
+        self.loops.iter().rfind(|rows| rows.contains(&row)).map(|rows| *rows.start())
+    }
+
     /// Returns the row that closes the innermost bracket which is open at the start of `row`.
     pub(crate) fn block_end(&self, row: usize) -> Option<usize> {
         self.brackets.iter().rfind(|rows| *rows.start() < row && row <= *rows.end()).map(|rows| *rows.end())
@@ -46,6 +53,9 @@ impl Outline {
 
     fn add(&mut self, tokens: TokenStream) {
         let mut function_start = None;
+        let mut loop_start = None;
+        let mut for_start = None;
+        let mut is_in_pattern = false;
         let mut tokens = tokens.into_iter().peekable();
         while let Some(token) = tokens.next() {
             match &token {
@@ -57,6 +67,7 @@ impl Outline {
                     let end = row_of(group.span_close());
                     if group.delimiter() == Delimiter::Brace {
                         self.functions.extend(function_start.take().map(|start| start..=end));
+                        self.loops.extend(loop_start.take_if(|_| !is_in_pattern).map(|start| start..=end));
                     }
                     self.brackets.extend(Some(row_of(group.span())..=end).filter(|rows| *rows.start() < end));
                     let (open, close) = match group.delimiter() {
@@ -74,6 +85,11 @@ impl Outline {
                     match &*text {
                         "fn" if is_named => function_start = Some(row_of(token.span())),
                         ";" => function_start = None,
+                        "loop" | "while" => loop_start = Some(row_of(token.span())),
+                        // Without an `in`, this keyword belongs to an `impl` or to a bound.
+                        "for" => for_start = Some(row_of(token.span())),
+                        "in" => loop_start = for_start.take(),
+                        "let" | "=" => is_in_pattern = text == "let" && loop_start.is_some(),
                         _ => {}
                     }
                     let is_quoted = matches!(token, TokenTree::Literal(_)) && text.contains(['"', '\'']);

@@ -63,10 +63,9 @@ fn collect_places<'a>(name: &str, value: &'a Value, places: &mut BTreeSet<&'a st
     }
 }
 
-/// Returns the Rust files that a student who works on `part` has written, and that the run of `record` may execute. Files
-/// that come with a skeleton and need no changes are left out.
-pub(crate) fn own_files(part: &str, record: &Record) -> BTreeSet<&'static str> {
-    let places = BTreeSet::from_iter(record.events.iter().filter_map(|event| event.text_of("place")));
+/// Returns the Rust files that a student who works on `part` has written, and that a run may execute if it has reached
+/// these `places`. Files that come with a skeleton and need no changes are left out.
+pub(crate) fn own_files(part: &str, places: &BTreeSet<&str>) -> BTreeSet<&'static str> {
     let mut unused = BTreeSet::from_iter(suites::course().parts.iter().map(|part| format!("{}/src/", part.package)));
     unused.retain(|folder| !places.iter().any(|place| place.starts_with(folder)));
     unused.remove(&format!("{}/src/", crate_of(part).unwrap_or_default()));
@@ -78,6 +77,11 @@ pub(crate) fn own_files(part: &str, record: &Record) -> BTreeSet<&'static str> {
     }
     let files = sources::listed_files().filter(|file| file.ends_with(".rs") && !given.contains(*file));
     files.filter(|file| !unused.iter().any(|folder| file.starts_with(folder)) && !is_provided(file, part)).collect()
+}
+
+/// Returns the source locations of the events in `record`.
+pub(crate) fn places_in(record: &Record) -> BTreeSet<&str> {
+    record.events.iter().filter_map(|event| event.text_of("place")).collect()
 }
 
 /// Returns true if a student who works on `part` has not written `file`.

@@ -270,6 +270,13 @@ impl Run {
         !self.process.has_died() && !self.process.must_exit() && !self.depends_on_machine()
     }
 
+    /// True if a thread looped without another operation, until the run was abandoned.
+    pub(crate) fn loops_forever(&self) -> bool {
+        let memory = Some(labsim::FailureKind::Memory.to_string());
+        let is_loop = |finding: &Finding| finding.code == Code::BusyLoop || finding.figure == memory;
+        self.process.is_thread_abandoned() && self.finding().is_some_and(is_loop)
+    }
+
     /// Returns the finding if the test timed out waiting, but the run counts as a pass because shrinking may have
     /// removed a fault that the test depends on. Such a run proves nothing.
     pub(crate) fn excused_wait(&self) -> Option<&Finding> {

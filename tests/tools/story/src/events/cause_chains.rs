@@ -12,35 +12,48 @@ use grading::check::{Finding, Kind, Rule};
 
 const CHAIN_MAX: usize = 200;
 
-/// Lists every change of a server's `field`, as one line for each change with its cause below it.
-///
-/// # Errors
-///
-/// If there is no such field.
-pub fn why(record: &Record, servers: usize, server: usize, field: &str) -> Result<Vec<String>, String> {
-    const FIELDS: [(&str, &[&str]); 10] = [
-        ("term", &["term"]),
-        ("role", &["role"]),
-        ("vote", &["vote"]),
-        ("log", &["append", "truncate"]),
-        ("snapshot", &["snapshot"]),
-        ("commit", &["commit"]),
-        ("applied", &["applied", "installed"]),
-        ("saved", &["saved"]),
-        ("match", &["progress"]),
-        ("timer", &["deadline"]),
-    ];
-    let Some((_, kinds)) = FIELDS.iter().find(|(name, _)| *name == field) else {
-        let names: Vec<&str> = FIELDS.iter().map(|(name, _)| *name).collect();
-        return Err(format!("unknown field `{field}`; the fields are {}", names.join(", ")));
-    };
-    let mut lines = Vec::new();
-    let own = record.events.iter().filter(|event| server < servers && node_of(event) == Some(server as u64));
-    for event in own.filter(|event| kinds.contains(&event.kind) || event.kind == "boot") {
-        lines.push(line(record, event));
-        lines.extend(origin(record, event).map(|cause| format!("    because {}", line(record, cause).trim_start())));
+/// The fields that the record follows, each with the other names that a view has for it, and the events that change it.
+const FIELDS: [(&str, &[&str], &[&str]); 10] = [
+    ("term", &[], &["term"]),
+    ("role", &[], &["role"]),
+    ("vote", &["voted_for"], &["vote"]),
+    ("log", &["last", "changed", "changed_from"], &["append", "truncate"]),
+    ("snapshot", &["base"], &["snapshot"]),
+    ("commit", &["commit_index"], &["commit"]),
+    ("applied", &["last_applied"], &["applied", "installed"]),
+    ("saved", &[], &["saved"]),
+    ("match", &["progress", "matched", "next"], &["progress"]),
+    ("timer", &["election_deadline"], &["deadline"]),
+];
+
+/// A field of a Raft server's view, whose changes the record has.
+#[derive(Clone, Copy)]
+pub struct ViewField(&'static [&'static str]);
+
+impl ViewField {
+    /// Finds the field with this name.
+    pub fn named(name: &str) -> Option<Self> {
+        FIELDS.iter().find(|(own, others, _)| *own == name || others.contains(&name)).map(|(.., kinds)| Self(kinds))
     }
-    Ok(lines)
+
+    /// Returns the short name of each field.
+    pub fn names() -> impl Iterator<Item = &'static str> {
+        FIELDS.iter().map(|(name, ..)| *name)
+    }
+
+    /// Lists every change of the field on one node or on all, as one line for each change with its cause below it.
+    pub fn changes(self, record: &Record, node: Option<u64>) -> Vec<String> {
+        let mut lines = Vec::new();
+        let own = record.events.iter().filter(|event| node.is_none() || node_of(event) == node);
+        for event in own.filter(|event| self.0.contains(&event.kind) || event.kind == "boot") {
+            let indexes = event.number_of("commit").zip(event.number_of("applied")).filter(|_| event.kind == "boot");
+            let indexes = indexes.map(|(commit, applied)| format!("; commit index {commit}, applied index {applied}"));
+            lines.push(line(record, event) + &indexes.unwrap_or_default());
+            lines
+                .extend(origin(record, event).map(|cause| format!("    because {}", line(record, cause).trim_start())));
+        }
+        lines
+    }
 }
 
 /// Iterates from the event with the number `last` back along its chain of causes.

@@ -50,7 +50,7 @@ mod state_replay;
 pub(crate) mod text_log;
 mod trace;
 
-pub use self::cause_chains::why;
+pub use self::cause_chains::ViewField;
 pub use self::decode::node_of;
 pub(crate) use self::decode::rewriting::add_fields;
 pub(crate) use self::decode::{

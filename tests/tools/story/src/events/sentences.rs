@@ -80,9 +80,7 @@ impl<'a> Trace<'a> {
             Write { file, before, after } => format!(" writes the file `{file}`: {before} -> {after} bytes"),
             Sync { files } if files.is_empty() => " syncs its disk with no pending writes".to_owned(),
             Sync { files } => format!(" syncs `{}`", files.join("`, `")),
-            Timer { waited } => {
-                format!("'s thread `{}` wakes after {} ms", self.thread_name(event), waited.as_millis())
-            }
+            Timer { waited } => format!("'s thread `{}` {}", self.thread_name(event), wakes_after(*waited)),
             _ => return None,
         };
         Some(self.name(event.node?) + &words)
@@ -240,6 +238,11 @@ fn contents(request: Message<'_>) -> String {
         Body::SnapshotRequest { last } => format!("a snapshot up to {}", entry(last)),
         _ => says(request, None),
     }
+}
+
+/// Describes the expiry of a timer that was set for `waited`.
+pub(crate) fn wakes_after(waited: std::time::Duration) -> String {
+    format!("wakes after {} ms", waited.as_millis())
 }
 
 /// Quotes the message in `event`, without its sender and receiver.

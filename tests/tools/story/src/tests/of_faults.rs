@@ -93,7 +93,8 @@ fn a_value_from_the_disk_is_traced_to_the_restart() {
     written.add(1, "crash", 0, &[]);
     let request = written.message("deliver", (0, 1), ("AppendEntries", "request", 1), 0, &numbers([("term", 2)]));
     restarts(&mut written, 1, 2, &[2], request);
-    let because = events::why(&Written(written.0.clone()).record(), 3, 1, "log").unwrap().pop().unwrap();
+    let log = events::ViewField::named("log").unwrap();
+    let because = log.changes(&Written(written.0.clone()).record(), Some(1)).pop().unwrap();
     assert!(because.contains("because") && because.ends_with("restarts"), "{because}");
     let story = end_in_same_section(written, 1, &finding(Code::CommitWithoutMajority, 1).index(1));
     assert!(

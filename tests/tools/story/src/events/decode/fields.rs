@@ -147,6 +147,8 @@ accessors! {
     wait_end: Option<Duration> = moment("until_us");
     /// Returns the index from which a follower's rejection asks the leader to retry.
     retry_hint: Option<Index> = Event::number_of("retry_at");
+    /// Returns true if the send that begins in this event has failed.
+    is_unsent: bool = is("is_unsent");
     channel: Option<u64> = Event::number_of("channel");
     /// Returns the finding that a `violation` or `warning` event stores.
     finding: Option<Finding> = structure("finding");

@@ -1,93 +1,48 @@
-//! Chooses the turns whose code `lab why --lines` lists, and says why each of them runs.
-//!
-//! A *turn* is what one thread runs until it sleeps, or waits for a Condvar, a channel or an RPC. The record does not
-//! show every wait, so the caller says which events are in the same turn.
+//! Chooses the turns whose code `lab why --lines` lists.
 
 use std::collections::BTreeSet;
 
 use grading::check::{Finding, Kind};
-use labsim::record::Record;
+use plumbing::listing_request::{Choice, ChosenTurn, DiskCopy, Relevance};
 
+use super::Turns;
 use crate::events::Action::{Encode, Load, Lock, Put, Spawn, Take};
 use crate::events::What::{
     self, Apply, Boot, Call, Compact, Deliver, End, Flow, Installed, Invoke, Kill, NoReply, Probe, Restart, Return,
-    ThreadBegin, Timer, Write,
+    ThreadBegin, Timer, Waits, Write,
 };
-use crate::events::descriptions::millis;
-use crate::events::sentences::{gist, quote};
-use crate::events::{Body, Event, Key, Trace, topology};
+use crate::events::{Body, Event, Key, Trace, Wait, topology};
 use crate::facts::{Model, Run};
 use crate::{Origin, Story};
 
 /// The most turns that are added only because they are the latest of their kind.
 const LATEST_TURNS_MAX: usize = 8;
 
-/// Returns an ID for the turn of the event with this number.
-type TurnOf<'t> = &'t dyn Fn(u64) -> Option<u64>;
-
-/// Why a turn is listed, in ascending order of importance.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Relevance {
-    /// It is the latest turn of its kind.
-    Idle,
-    /// It wakes a more important turn or shares a call with one, or it is the latest of its kind to have an effect.
-    Related,
-    /// The story cites it, or it executes the log entry of a cited call.
-    Cited,
-    /// The report marks it.
-    Marked,
-}
-
-/// A turn to list. The same turn may be chosen for several of its events.
-#[derive(Clone, Debug)]
-pub struct ChosenTurn {
-    /// The number of the event for which the turn is chosen.
-    pub event: u64,
-    /// Why the turn is listed.
-    pub relevance: Relevance,
-    /// Why the turn runs, as a phrase whose subject is the thread.
-    pub cause: String,
-}
-
-/// The code to list for a failure or a call.
-#[derive(Clone, Debug, Default)]
-pub struct ChosenTurns {
-    /// The turns of the run itself.
-    pub turns: Vec<ChosenTurn>,
-    /// The number of the event that reports on a server which was started from a copy of a disk, and that server's
-    /// node number.
-    pub copy: Option<(u64, u32)>,
-}
-
 struct Chooser<'a> {
+    turns: &'a Turns<'a>,
     trace: &'a Trace<'a>,
-    turn_of: TurnOf<'a>,
-    chosen: ChosenTurns,
+    /// An event of the turn that the report marks.
+    marked: Option<Event<'a>>,
+    chosen: Choice,
 }
 
-impl ChosenTurns {
-    /// Chooses the turns behind `finding`, whose report has this `story` and marks this `origin`.
-    pub fn of_failure(
-        (record, servers): (&Record, usize),
-        finding: &Finding,
-        story: &Story,
-        origin: Option<&Origin>,
-        turn_of: TurnOf<'_>,
-    ) -> Self {
-        let trace = &Trace::new(record);
-        let model = Model::new(trace, topology(record, servers));
-        let Some(run) = Run::new(&model, finding) else { return Self::default() };
-        let mut chooser = Chooser { trace, turn_of, chosen: Self::default() };
+impl Turns<'_> {
+    /// Chooses the turns behind `finding`, whose report has this `story` and marks this `origin`. The test has started
+    /// with this number of `servers`.
+    pub fn of_failure(&self, servers: usize, finding: &Finding, story: &Story, origin: Option<&Origin>) -> Choice {
+        let trace = &self.trace;
+        let model = Model::new(trace, topology(self.record, servers));
+        let Some(run) = Run::new(&model, finding) else { return Choice::default() };
+        let mut chooser = Chooser { turns: self, trace, marked: None, chosen: Choice::default() };
 
         let steps = Vec::from_iter(story.steps.iter().filter_map(|step| trace.event(step.event)));
         let marked = chooser.marked_event(&run, origin, &steps);
+        chooser.marked = marked;
         if let Some(marked) = marked {
             chooser.add_with_calls(&run, marked, Relevance::Marked);
         }
-        if let Some(first) =
-            chooser.chosen.turns.first_mut().filter(|it| it.event == run.end.number && finding.kind == Kind::Panic)
-        {
-            first.cause += ", and panics";
+        if let Some(marked) = marked.filter(|_| origin.is_some_and(|origin| origin.label == Origin::LAST_REQUEST)) {
+            chooser.add_last_turn(&run, marked);
         }
         // Any thread may happen to notice that something is missing, or that a history is not linearizable.
         let is_end_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable;
@@ -102,16 +57,19 @@ impl ChosenTurns {
         let failed_probe = run.before.iter().filter(is!(Probe { lacks: Some(_) })).find(is_cited);
         let copy = failed_probe.map(|probe| (probe, probe.node));
         let copy = copy.or(finding.rests_on_copy.then(|| (run.end, run.server())));
-        chooser.chosen.copy = copy.and_then(|(event, server)| {
-            let server = server?;
-            Some((event.number, server.0 - run.group_with(server)?.first))
+        let copy = copy.and_then(|(event, server)| {
+            let save = self.last_save(server, event.number).and_then(|save| self.moment(save));
+            Some(DiskCopy { event: event.number, server: server?.0 - run.group_with(server?)?.first, save })
         });
-        chooser.chosen
+        let stack = run.end.stack().into_iter().chain(finding.place.as_deref()).map(str::to_owned);
+        let panic = self.moment(run.end).filter(|_| finding.kind == Kind::Panic).map(|end| (end.turn, stack.collect()));
+        let is_of_clients = finding.kind == Kind::NotLinearizable;
+        Choice { copy, panic, is_of_clients, ..chooser.chosen }
     }
 
     /// Chooses the turns that send, handle and receive the RPC with this number.
-    pub fn of_call(record: &Record, call: u64, turn_of: TurnOf<'_>) -> Self {
-        let mut chooser = Chooser { trace: &Trace::new(record), turn_of, chosen: Self::default() };
+    pub fn of_call(&self, call: u64) -> Choice {
+        let mut chooser = Chooser { turns: self, trace: &self.trace, marked: None, chosen: Choice::default() };
         chooser.add_call(call, Relevance::Cited);
         chooser.chosen
     }
@@ -126,8 +84,20 @@ impl<'a> Chooser<'a> {
         let cited = || steps.iter().rev().flat_map(|step| [*step].into_iter().chain(self.start_of_turn(step)));
         match origin.and_then(|origin| origin.event) {
             Some(event) => run.trace.event(event),
-            None if origin.is_none() && run.finding.thread.is_some() => Some(run.end),
+            // A finding may blame an earlier critical section rather than the running thread.
+            None if origin.is_none() && run.finding.thread.as_deref() == Some(self.trace.thread_name(run.end)) => {
+                Some(run.end)
+            }
             None => cited().find(is_there).or_else(|| run.before.iter().rfind(is_there)),
+        }
+    }
+
+    /// Adds the last whole turn of the thread of `marked`, if that is a later one.
+    fn add_last_turn(&mut self, run: &Run<'a>, marked: Event<'a>) {
+        let mut later = self.trace.of_thread(marked.thread, marked.number..run.end.number).rev();
+        let wait = later.find(is!(Waits(wait) if wait != Wait::Lock));
+        if let Some(wait) = wait.filter(|wait| !self.is_same_turn(wait, marked)) {
+            self.add(wait, Relevance::Stalled);
         }
     }
 
@@ -179,9 +149,12 @@ impl<'a> Chooser<'a> {
             self.add(self.waker_of(reply)?, if is_of_service { Relevance::Cited } else { Relevance::Related });
             return Some(());
         };
-        let own = self.trace.on_node_after(arrival).find(|event| event.received_index() == first.received_index());
-        let receipt = own.unwrap_or(first);
-        self.add(self.trace.linked(receipt, Key::HANDLED_IN).unwrap_or(receipt), Relevance::Cited);
+        let after = |start| self.trace.on_node_after(start).find(|it| it.received_index() == first.received_index());
+        // If a server restores a snapshot in the marked turn, it may execute the entry once more.
+        let again = self.marked.and_then(after).filter(|receipt| !receipt.is_snapshot_message());
+        for receipt in [after(arrival).unwrap_or(first)].into_iter().chain(again) {
+            self.add(self.trace.linked(receipt, Key::HANDLED_IN).unwrap_or(receipt), Relevance::Cited);
+        }
         Some(())
     }
 
@@ -259,15 +232,16 @@ impl<'a> Chooser<'a> {
     fn add(&mut self, event: Event<'a>, relevance: Relevance) {
         // The test's own events surround the code that it calls.
         let inner = match event.what {
-            Call { .. } | Compact { .. } | Kill => self.rest_of_turn(event).find(is!(Flow(_))),
-            Return { .. } => self.start_of_turn(event).find(is!(Flow(_))),
+            Call { .. } | Kill => self.trace.in_thread_after(event).find(is!(Flow(_) | Return { .. })),
+            Compact { .. } => self.rest_of_turn(event).find(is!(Flow(_))),
+            Return { .. } => self.trace.in_thread_before(event).find(is!(Flow(_) | Call { .. })),
             Apply { .. } | Installed { .. } => {
                 self.trace.on_node_before(event).find(|it| it.does(Put) && it.is_apply_message())
             }
             _ => None,
         };
-        let event = inner.unwrap_or(event);
-        self.chosen.turns.push(ChosenTurn { event: event.number, relevance, cause: self.cause_of(event) });
+        let moment = self.turns.moment(inner.unwrap_or(event));
+        self.chosen.turns.extend(moment.map(|moment| ChosenTurn { moment, relevance }));
     }
 
     /// Returns the latest input up to `event` in its turn, or else the first one after it.
@@ -277,32 +251,6 @@ impl<'a> Chooser<'a> {
             let is_of_test = matches!(event.what, Call { .. } | Compact { .. } | Kill | Invoke { .. });
             is_of_test || matches!(event.what, Deliver(_) | NoReply { .. }) || event.received_index().is_some()
         })
-    }
-
-    fn cause_of(&self, event: Event<'a>) -> String {
-        let name = |node| self.trace.name(node);
-        let begin = self.start_of_turn(event).last().unwrap_or(event);
-        let input = self.input_of(event).unwrap_or(begin);
-        match input.what {
-            Deliver(it) if it.is_request => format!("handles call {} from {}: {}", it.call, name(it.from), gist(input)),
-            Deliver(it) if matches!(it.body, Body::SnapshotReply) => {
-                format!("receives {}'s reply to call {}", name(it.from), it.call)
-            }
-            Deliver(it) => format!("receives {}'s reply to call {}: {}", name(it.from), it.call, gist(input)),
-            NoReply { call, .. } => format!("gets no reply to call {call}"),
-            Call { command, .. } => format!("calls `start` with `{}`", quote(command, None)),
-            Compact { index } => format!("calls `snapshot` with index {index}"),
-            Kill => "calls `kill`".to_owned(),
-            Invoke { what, .. } => format!("calls {}", quote(what, None)),
-            Timer { waited } => format!("wakes after {}", millis(waited)),
-            ThreadBegin => "starts".to_owned(),
-            _ => match (input.received_index(), self.waker_of(event)) {
-                (Some(index), _) if input.is_snapshot_message() => format!("receives a snapshot up to entry {index}"),
-                (Some(index), _) => format!("receives entry {index}"),
-                (None, Some(waker)) => format!("is woken by `{}`", self.trace.thread_name(waker)),
-                (None, None) => "runs".to_owned(),
-            },
-        }
     }
 
     /// Returns the events before `event` in its turn, the latest first.
@@ -316,6 +264,6 @@ impl<'a> Chooser<'a> {
     }
 
     fn is_same_turn(&self, one: Event<'_>, other: Event<'_>) -> bool {
-        (self.turn_of)(one.number) == (self.turn_of)(other.number)
+        self.turns.is_same_turn(one, other)
     }
 }

@@ -1,0 +1,244 @@
+//! Chooses the decisive turn of a listing, and the line in it that decides.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use plumbing::listing_request::{Choice, Question, Relevance};
+use probed::protocol::Trace;
+
+use super::tree::changes_state;
+use crate::origins::slice::conditions_behind;
+use crate::origins::steps::{Spot, Steps};
+use crate::probe::{Kind, Role};
+use crate::recorded::Recorded;
+use crate::source::file_number;
+
+/// How many iterations of an endless loop are shown.
+const ENDLESS_ITERATIONS: usize = 2;
+/// The most lines of a turn whose values are followed if none of them is marked, and the distance between two of them.
+const ROOTS_MAX: usize = 16;
+const ROOT_DISTANCE: u32 = 3;
+
+/// A turn that may be listed.
+pub(super) struct Candidate<'r> {
+    pub(super) trace: &'r Trace,
+    pub(super) relevance: Relevance,
+    /// The events for which the turn is chosen, the most important first.
+    pub(super) events: Vec<u64>,
+}
+
+/// What decides in a turn.
+#[derive(Default)]
+pub(super) struct Decision {
+    /// The hit that gets the mark, and the line that it is on.
+    pub(super) mark: Option<(usize, usize)>,
+    /// The places whose values are followed, each with its distance.
+    pub(super) roots: Vec<(Spot, u32)>,
+    /// In an endless loop, the hits that begin the iterations that are shown, and the first hit that is not shown.
+    pub(super) iterations: Vec<usize>,
+    pub(super) end: Option<usize>,
+}
+
+/// Returns the turns that have any hits, in descending order of importance.
+pub(super) fn candidates<'r>(recorded: &Recorded<'r>, choice: &Choice) -> Vec<Candidate<'r>> {
+    let mut chosen = choice.turns.clone();
+    chosen.sort_by_key(|chosen| Reverse(chosen.relevance));
+    let mut all: Vec<Candidate<'r>> = Vec::new();
+    for chosen in chosen {
+        let event = chosen.moment.event;
+        match all.iter_mut().find(|known| known.trace.turn == chosen.moment.turn) {
+            Some(known) => known.events.push(event),
+            None => all.extend(recorded.trace(chosen.moment.turn).map(|trace| Candidate {
+                trace,
+                relevance: chosen.relevance,
+                events: vec![event],
+            })),
+        }
+    }
+
+    // Of a server that was started from a copy, only the constructor and the thread that ran last matter.
+    let found = &recorded.recording.found;
+    let ends = [(found.first(), Relevance::Marked), (found.last().filter(|_| found.len() > 1), Relevance::Cited)];
+    for (turn, relevance) in ends {
+        let trace = turn.and_then(|turn| recorded.trace(*turn));
+        all.extend(trace.map(|trace| Candidate { trace, relevance, events: Vec::new() }));
+    }
+
+    // A cause is more likely just before the marked turn than long before it, or after it.
+    let end = |trace: &Trace| trace.hits.iter().next_back().map_or(0, |hit| hit.order);
+    let marked = all.iter().find(|candidate| candidate.relevance >= Relevance::Marked);
+    let pivot = marked.map_or(u64::MAX, |marked| end(marked.trace));
+    let crate_of = |trace: &Trace| recorded.sources.file_of(trace.hits.first.first()?.probe).crate_folder();
+    let tested_crate = marked.and_then(|marked| crate_of(marked.trace)).or(choice.tested_crate.as_deref());
+    let is_in_lower_layer = |it: &Candidate<'_>| it.relevance < Relevance::Marked && crate_of(it.trace) != tested_crate;
+    // Without a mark, the story of a wrong result begins with its likely cause.
+    let pivot = if marked.is_none() && choice.is_of_clients { 0 } else { pivot };
+    let thread = marked.map(|marked| marked.trace.turn.thread);
+    all.sort_by_key(|it| {
+        let is_elsewhere = Some(it.trace.turn.thread) != thread;
+        (
+            is_in_lower_layer(it),
+            Reverse(it.relevance),
+            is_elsewhere,
+            end(it.trace) > pivot,
+            end(it.trace).abs_diff(pivot),
+        )
+    });
+    all
+}
+
+impl Decision {
+    /// Finds what decides in the turn of `candidate`, whose hits are `steps`.
+    pub(super) fn of(
+        recorded: &Recorded<'_>,
+        candidate: &Candidate<'_>,
+        (steps, own_work): (&Steps<'_>, &[bool]),
+    ) -> Self {
+        let marked = match &recorded.request.question {
+            Question::At(order) => steps.position_of(*order).map(|hit| (hit, steps.probe(hit).line)),
+            Question::Failure(_) if recorded.request.run.hangs => return Self::of_endless_loop(steps),
+            Question::Failure(choice) if candidate.relevance == Relevance::Marked && steps.turn().copy == 0 => {
+                marked_hit(steps, choice, candidate.events[0])
+            }
+            _ => None,
+        };
+        // A thread that waits has decided to do so.
+        let is_waiting =
+            |(hit, _): &(usize, usize)| steps.end_of_statement(*hit) == steps.hits.len() && !is_panic(recorded);
+        match marked {
+            Some((hit, line)) if !is_waiting(&(hit, line)) || matches!(recorded.request.question, Question::At(_)) => {
+                Self::at(steps, hit, line)
+            }
+            _ => {
+                let roots = marked
+                    .map(|(hit, _)| (Spot::of(hit), 0))
+                    .into_iter()
+                    .chain(latest_roots(steps, |hit| own_work[hit]))
+                    .collect();
+                Self { mark: marked, roots, ..Self::default() }
+            }
+        }
+    }
+
+    /// Marks the condition that keeps a stalled thread idle: the `root` that depends on the most suspicious value, or else
+    /// the last one.
+    pub(super) fn mark_condition(&mut self, steps: &Steps<'_>, root: Option<Spot>) {
+        let mut candidates = root.map(|root| root.hit).into_iter().chain((0..steps.hits.len()).rev());
+        self.mark = candidates.find(|hit| steps.is_condition(*hit)).map(|hit| (hit, steps.probe(hit).line));
+    }
+
+    fn at(steps: &Steps<'_>, hit: usize, line: usize) -> Self {
+        let statement = steps.statement_of(hit).unwrap_or(hit);
+        let mut roots = vec![(Spot::of(statement), 0)];
+        roots.extend(steps.spots(hit).map(|spot| (spot, 0)));
+        roots.extend(conditions_behind(steps, statement, 0));
+        // A call may make the change that the report marks.
+        let inside =
+            (statement..steps.end_of_statement(statement)).filter(|hit| changes_state(steps.sources, steps.hits[*hit]));
+        for change in inside.rev().take(ROOTS_MAX) {
+            roots.push((target_of(steps, change), ROOT_DISTANCE));
+            roots.extend(conditions_behind(steps, change, ROOT_DISTANCE));
+        }
+        Self { mark: Some((hit, line)), roots, ..Self::default() }
+    }
+
+    /// The endless loop is the outermost one that still repeats at the end of the turn.
+    fn of_endless_loop(steps: &Steps<'_>) -> Self {
+        let is_iteration = |hit: &usize| matches!(steps.probe(*hit).kind, Kind::Iteration { .. });
+        let mut loops = BTreeMap::<_, usize>::new();
+        for hit in (steps.hits.len() / 2..steps.hits.len()).filter(is_iteration) {
+            *loops.entry((steps.call_of(hit), steps.hits[hit].probe)).or_default() += 1;
+        }
+        let Some(((_, endless), _)) = loops.into_iter().find(|(_, count)| *count > 1) else {
+            return Self { roots: latest_roots(steps, |_| true), ..Self::default() };
+        };
+        let line = steps.sources.probe(endless).line;
+        let is_header = |hit: &usize| {
+            let is_in_file = file_number(steps.hits[*hit].probe) == file_number(endless);
+            let probe = steps.probe(*hit);
+            is_in_file
+                && matches!(probe.kind, Kind::Step { .. })
+                && probe.line == line
+                && steps.hits[*hit].probe < endless
+        };
+        let start = (0..steps.hits.len()).rfind(is_header).unwrap_or(0);
+        let mut iterations = (start..steps.hits.len()).filter(|hit| steps.hits[*hit].probe == endless);
+        let shown = Vec::from_iter(iterations.by_ref().take(ENDLESS_ITERATIONS));
+        let end = iterations.next();
+        let first_iteration = shown[0]..shown.get(1).copied().unwrap_or(steps.hits.len());
+        let roots =
+            first_iteration.filter(|hit| steps.is_condition(*hit)).take(ROOTS_MAX).map(|hit| (Spot::of(hit), 0));
+        Self { mark: Some((shown[0], line)), roots: roots.collect(), iterations: shown, end }
+    }
+}
+
+fn is_panic(recorded: &Recorded<'_>) -> bool {
+    matches!(&recorded.request.question, Question::Failure(choice) if choice.panic.is_some())
+}
+
+/// Returns the statement that the report marks, unless it only takes a lock. It is the last execution up to `event`.
+fn marked_hit(steps: &Steps<'_>, choice: &Choice, event: u64) -> Option<(usize, usize)> {
+    let (file, line) = steps.sources.locate(choice.mark.as_deref()?)?;
+    let is_there = |hit: &usize| {
+        let has_line = matches!(&steps.probe(*hit).kind, Kind::Step { lines, .. } if lines.contains(&line));
+        file_number(steps.hits[*hit].probe) == file && has_line
+    };
+    let all = (0..steps.hits.len()).filter(is_there);
+    let hit = all.clone().rfind(|hit| steps.hits[*hit].event < event).or(all.clone().next())?;
+
+    // A panic is in a statement that has not finished. A lock is of interest only if the thread is stuck at it.
+    let is_last = steps.end_of_statement(hit) == steps.hits.len();
+    let is_routine = matches!(steps.probe(hit).kind, Kind::Step { is_routine: true, .. });
+    let is_finished = !is_last
+        && (is_routine
+            || choice
+                .panic
+                .as_ref()
+                .is_some_and(|(turn, stack)| *turn == steps.turn() && stack.last() == choice.mark.as_ref()));
+    (!is_finished).then_some((hit, line))
+}
+
+/// Says for each hit whether the turn is listed for it. A turn may handle many messages, and call into a lower layer.
+pub(super) fn own_work(recorded: &Recorded<'_>, candidate: &Candidate<'_>, steps: &Steps<'_>) -> Vec<bool> {
+    let events = candidate.events.first().map_or(0..u64::MAX, |event| recorded.work_around(steps.turn(), *event));
+    let marked_file = match &recorded.request.question {
+        Question::Failure(Choice { mark: Some(mark), .. }) if candidate.relevance == Relevance::Marked => {
+            steps.sources.locate(mark)
+        }
+        _ => None,
+    };
+    let file =
+        marked_file.map(|(file, _)| file).filter(|file| steps.hits.iter().any(|hit| file_number(hit.probe) == *file));
+    let own_crate = file.map_or(steps.crate_of(0), |file| steps.sources.0[file].crate_folder());
+    (0..steps.hits.len())
+        .map(|hit| events.contains(&steps.hits[hit].event) && steps.crate_of(hit) == own_crate)
+        .collect()
+}
+
+/// Returns the conditions, changes and results among the hits that are meant, the latest of each line first.
+fn latest_roots(steps: &Steps<'_>, is_meant: impl Fn(usize) -> bool) -> Vec<(Spot, u32)> {
+    let mut roots = Vec::new();
+    let mut probes = Vec::new();
+    for hit in (0..steps.hits.len()).rev().filter(|hit| is_meant(*hit)) {
+        let is_output = steps.role(hit) == Some(Role::Result) && steps.is_near_top(hit);
+        if steps.is_condition(hit) || is_output || changes_state(steps.sources, steps.hits[hit]) {
+            let probe = steps.hits[hit].probe;
+            let rank = probes.iter().position(|known| *known == probe).unwrap_or_else(|| {
+                probes.push(probe);
+                probes.len() - 1
+            });
+            roots.push((target_of(steps, hit), rank as u32 * ROOT_DISTANCE));
+        }
+        if probes.len() == ROOTS_MAX || roots.len() == 8 * ROOTS_MAX {
+            break;
+        }
+    }
+    roots
+}
+
+/// Returns the value that `hit` is about, and not one of its collections.
+fn target_of(steps: &Steps<'_>, hit: usize) -> Spot {
+    let is_whole =
+        |spot: &Spot| steps.named(*spot).is_some_and(|named| named.place.part == probed::protocol::Part::Whole);
+    steps.spots(hit).find(is_whole).unwrap_or(Spot::of(hit))
+}

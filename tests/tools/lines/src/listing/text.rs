@@ -1,0 +1,115 @@
+//! Formats the sections of a listing.
+
+use std::time::Duration;
+
+use probed::debug_text::cut;
+use probed::protocol::Trace;
+
+use super::rows::{Content, Row};
+use super::sections::Section;
+use crate::layout::{WIDTH, counted, fits, seconds, with_notes, wrapped};
+use crate::notes::{Length, Notes};
+use crate::recorded::Recorded;
+
+/// A turn gets a new heading if it is held up for this long, as by a lock or a stall.
+const PAUSE_MIN: Duration = Duration::from_millis(20);
+/// A deep recursion would otherwise push the code out of sight.
+const BARS_MAX: usize = 8;
+const BLOCKS_MAX: usize = 6;
+
+/// A section with what is said about it.
+pub(super) struct Part<'r> {
+    pub(super) trace: &'r Trace,
+    /// The sentence before the heading.
+    pub(super) claim: Option<String>,
+    /// Why the turn runs.
+    pub(super) cause: String,
+    pub(super) section: Section<'r>,
+}
+
+pub(super) struct Printer<'p, 'r> {
+    pub(super) recorded: &'p Recorded<'r>,
+    pub(super) length: Length,
+}
+
+impl Printer<'_, '_> {
+    /// Formats the rows of `parts` in the order in which they ran. A turn that another interrupts gets a second heading.
+    pub(super) fn merged(&self, parts: &[Part<'_>]) -> String {
+        let mut rows = Vec::new();
+        for (number, part) in parts.iter().enumerate() {
+            let mut order = 0;
+            for (position, row) in part.section.rows.iter().enumerate() {
+                order = order.max(row.orders[0]);
+                rows.push((order, number, position, row));
+            }
+        }
+        rows.sort_by_key(|(order, ..)| *order);
+        let place_width = rows.iter().map(|(.., row)| self.place(row).chars().count()).max().unwrap_or(0);
+
+        let mut text = String::new();
+        let mut previous: Option<(usize, Duration)> = None;
+        for (_, number, position, row) in rows {
+            let Part { trace, claim, cause, section } = &parts[number];
+            let is_held_up = |at| row.at >= at + PAUSE_MIN && trace.turn.copy == 0;
+            if previous.is_none_or(|(other, at)| other != number || is_held_up(at)) {
+                text.extend(claim.iter().filter(|_| position == 0).map(|claim| wrapped("", "", claim)));
+                text += &wrapped("", "    ", &heading(trace, row.at, if position == 0 { cause } else { "continues" }));
+            }
+            previous = Some((number, row.at));
+            let sign = if section.mark == Some(position) { '>' } else { ' ' };
+            text += &self.row(&format!("{sign} {:place_width$}  ", self.place(row)), row, sign == '>');
+        }
+        text
+    }
+
+    /// Formats `parts` one after another, below an empty line.
+    pub(super) fn each(&self, parts: &[Part<'_>]) -> String {
+        let texts = parts.iter().map(|part| self.merged(std::slice::from_ref(part)));
+        parts.first().map(|_| "\n".to_owned()).into_iter().chain(texts).collect()
+    }
+
+    fn place(&self, row: &Row) -> String {
+        let sources = self.recorded.sources;
+        row.place().map(|(file, line)| format!("{}:{line}", sources.short_name(&sources.0[file]))).unwrap_or_default()
+    }
+
+    /// Formats `code` with its `notes`. If they do not fit beside it, their results get one line, which begins at `column`.
+    fn code(&self, code: &str, notes: &Notes, (column, is_marked): (usize, bool)) -> String {
+        let all = notes.text(self.length);
+        if self.length == Length::Whole || is_marked || fits(code, &all) {
+            return with_notes(code, &all, column);
+        }
+        let results = notes.results().text(self.length);
+        with_notes(code, &cut(&results, WIDTH.saturating_sub(column + "  // ".len())), column)
+    }
+
+    /// Formats a row after its `opening`. A bar marks each call around it.
+    fn row(&self, opening: &str, row: &Row, is_marked: bool) -> String {
+        let opening =
+            format!("{opening}{}{}", "| ".repeat(row.depth.min(BARS_MAX)), "  ".repeat(row.nesting.min(BLOCKS_MAX)));
+        let column = opening.chars().count();
+        let remark = match &row.content {
+            Content::Code { file, line, notes, .. } => {
+                let code = self.recorded.sources.0[*file].line(*line).unwrap_or_default();
+                return self.code(&format!("{opening}{code}"), notes, (column, is_marked));
+            }
+            Content::Repetitions(count) => format!("{} of these lines", counted(*count, "more repetition")),
+            Content::OtherIterations(count) => format!("{} folded", counted(*count, "other iteration")),
+            Content::Remark(remark) => remark.clone(),
+        };
+        wrapped(&format!("{opening}.. "), &" ".repeat(column + ".. ".len()), &remark)
+    }
+}
+
+/// Says when and where a turn runs, and for which `cause`.
+pub(crate) fn heading(trace: &Trace, at: Duration, cause: &str) -> String {
+    let node = trace.actor.node.as_deref().unwrap_or("test");
+    let own_time = Duration::from_micros((at.as_micros() as i64 + trace.clock_ahead_us).max(0) as u64);
+    let subject = match trace.turn.copy {
+        // The times of a copy are those of its own simulation.
+        1.. => format!("A copy of {node}"),
+        0 if trace.clock_ahead_us.abs() < 1000 => format!("{} {node}", seconds(at)),
+        0 => format!("{} {node} (its own clock shows {}s)", seconds(at), seconds(own_time)),
+    };
+    format!("{subject}: thread `{}` {cause}", trace.actor.thread)
+}

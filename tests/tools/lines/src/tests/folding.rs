@@ -1,0 +1,29 @@
+//! Tests which rows a turn gets.
+
+use super::program::SAMPLE;
+
+#[test]
+fn a_turn_shows_its_changes_and_callees_but_not_its_locks() {
+    let listing = SAMPLE.run("folding").at("keep((is_same,");
+    listing
+        .has(&["double(number = 1)", "| number * 2 // returns 2"])
+        .has(&["sorted.sort(); // sorted: [3, 2, 1] -> [1, 2, 3]"])
+        .has(&["state.commit += number; // commit: 0 -> 1", "2 more repetitions"])
+        .has(&["sorted[sorted.len() / 2]", "index 1"])
+        .marks("keep((is_same,")
+        .lacks("shared.lock()");
+}
+
+#[test]
+fn verbose_folds_nothing() {
+    let mut run = SAMPLE.run("folding");
+    run.request.is_verbose = true;
+    run.at("keep((is_same,")
+        .has(&["shared.lock()", "commit: 0 -> 1", "commit: 1 -> 3", "commit: 3 -> 6"])
+        .lacks("repetition");
+}
+
+#[test]
+fn the_iteration_that_sends_is_not_folded() {
+    SAMPLE.run("folding").at("keep((is_same,").has(&["for target", "1 more repetition", "for target", "open.send(0)"]);
+}

@@ -1,0 +1,289 @@
+//! Small runs whose listings the tests check. A test finds a line by a piece of its code, so each piece is unique.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::fmt::{self, Debug, Formatter};
+use std::mem;
+
+use labrpc::{Network, Service};
+use labsim::channel::{bounded, unbounded};
+use labsim::node::Node;
+use labsim::sync::{Arc, Mutex};
+use labsim::thread;
+use labsim::time::{Duration, Instant};
+
+const MILLISECOND: Duration = Duration::from_millis(1);
+
+pub fn run(name: &str) {
+    let run = match name {
+        "fields" => fields,
+        "elements" => elements,
+        "untraced" => untraced,
+        "wait" => across_wait,
+        "message" => message,
+        "channel" => channel,
+        "restart" => restart,
+        "folding" => folding,
+        "panic" => panics,
+        "endless" => endless,
+        "clock" => clock,
+        "debug" => disturbing_debug,
+        "unusual" => unusual,
+        _ => long_log,
+    };
+    run();
+}
+
+/// Runs `work` in a turn of another thread.
+fn in_thread(name: &'static str, work: impl FnOnce() + Send + 'static) {
+    thread::sleep(MILLISECOND);
+    thread::spawn(name, work).join().unwrap();
+}
+
+fn keep<T>(_: T) {}
+
+macro_rules! hidden {
+    ($statement:expr) => {
+        $statement
+    };
+}
+
+#[derive(Clone, Debug)]
+struct Peer {
+    matched: u64,
+    busy: bool,
+}
+
+#[derive(Debug)]
+struct State {
+    term: u64,
+    commit: u64,
+    log: Vec<u64>,
+    peers: Vec<Peer>,
+    next: BTreeMap<u32, u64>,
+}
+
+fn new_state() -> Arc<Mutex<State>> {
+    let peer = Peer { matched: 0, busy: false };
+    Arc::new(Mutex::new(State {
+        term: 1,
+        commit: 0,
+        log: Vec::new(),
+        peers: vec![peer; 3],
+        next: BTreeMap::from([(1, 1)]),
+    }))
+}
+
+fn change(shared: &Arc<Mutex<State>>, name: &'static str, work: fn(&mut State)) {
+    let own = Arc::clone(shared);
+    in_thread(name, move || work(&mut own.lock()));
+}
+
+fn fields() {
+    let shared = new_state();
+    change(&shared, "voter", |state| state.term += 1);
+    change(&shared, "repeater", |state| state.term = state.term.max(2));
+    change(&shared, "appender", |state| state.log.push(7));
+    change(&shared, "idler", |state| state.log.truncate(5));
+    change(&shared, "lender", |state| *state.next.get_mut(&1).unwrap() = 4);
+    change(&shared, "reader", |state| {
+        keep((state.term, state.commit, state.log.len(), state.next.len()));
+    });
+}
+
+fn elements() {
+    let shared = new_state();
+    change(&shared, "first", |state| state.peers[0].matched = 5);
+    change(&shared, "second", |state| {
+        let peer = &mut state.peers[1];
+        peer.matched = 5; // The same value, in another element.
+    });
+    change(&shared, "reader", |state| keep(state.peers[0].matched + 1));
+    change(&shared, "mover", |state| state.peers[0].busy = true);
+    change(&shared, "swapper", |state| state.peers.swap(0, 1));
+    change(&shared, "reader", |state| keep(state.peers[0].matched + 2));
+}
+
+fn untraced() {
+    let shared = new_state();
+    change(&shared, "voter", |state| state.term = 20);
+    change(&shared, "hider", |state| hidden!(state.term = 30));
+    change(&shared, "reader", |state| keep(state.term + 3));
+}
+
+fn long_log() {
+    let shared = new_state();
+    change(&shared, "filler", |state| state.log = vec![100_000; 1_000]);
+    change(&shared, "grower", |state| state.log.push(1));
+    change(&shared, "idler", |state| state.log.truncate(5_000));
+    change(&shared, "reader", |state| keep(state.log.len() + 4));
+}
+
+fn across_wait() {
+    let shared = new_state();
+    let copy = shared.lock().term * 100;
+    change(&shared, "voter", |state| state.term = 40);
+    keep(copy + 5);
+}
+
+fn message() {
+    let [client, server] = ["client", "server"].map(Node::new);
+    let network = Network::new();
+    let service = Service::new().method("Vote", |asked: u64| {
+        let term = asked - 1;
+        let granted = asked > 5;
+        (term, granted)
+    });
+    network.serve(server, service);
+    let end = network.end(client, server);
+    let asker = client.spawn("asker", move || {
+        let reply: (u64, bool) = end.call("Vote", &9_u64).unwrap();
+        keep(reply.0 + 6);
+    });
+    asker.join().unwrap();
+}
+
+#[derive(Debug)]
+struct Answer {
+    call: u64,
+    is_stale: bool,
+}
+
+fn channel() {
+    let (sender, receiver) = bounded(2);
+    for (name, call) in [("early", 1), ("late", 2), ("unsent", 3)] {
+        let sender = sender.clone();
+        in_thread(name, move || {
+            let answer = Answer {
+                call,
+                is_stale: call == 2,
+            };
+            keep(sender.try_send(answer));
+        });
+    }
+    keep(receiver.recv());
+    thread::sleep(MILLISECOND);
+    let own = receiver.recv().unwrap();
+    keep(own.is_stale);
+}
+
+fn restart() {
+    let node = Node::new("server");
+    let saver = node.spawn("saver", move || {
+        let vote = 3_u8;
+        node.disk().save(vec![vote + 1], Vec::new());
+    });
+    saver.join().unwrap();
+    node.crash();
+    node.restart();
+    let loader = node.spawn("loader", move || {
+        let (saved, _) = node.disk().load();
+        keep(saved[0] + 7);
+    });
+    loader.join().unwrap();
+}
+
+fn double(number: u64) -> u64 {
+    number * 2
+}
+
+fn folding() {
+    let shared = new_state();
+    let (sender, _receiver) = unbounded();
+    let mut state = shared.lock();
+    let mut sorted = vec![3, double(state.term), 1];
+    sorted.sort();
+    for number in &sorted {
+        state.commit += number;
+    }
+    for target in [None, None, Some(&sender)] {
+        keep(target.map(|open| open.send(0)));
+    }
+    let long = [vec![1_000_000; 40], vec![1], vec![1_000_000; 40]].concat();
+    let is_same = long == vec![1_000_000; 81];
+    keep((is_same, sorted[sorted.len() / 2]));
+}
+
+fn checked(number: u64) -> u64 {
+    number.checked_sub(1).expect("it is positive")
+}
+
+fn panics() {
+    for count in [1, 0] {
+        keep(Answer {
+            call: checked(count),
+            is_stale: count > 9,
+        });
+    }
+}
+
+fn last(log: &[u64]) -> usize {
+    log.iter().filter(|entry| **entry > 0).count()
+}
+
+fn endless() {
+    let shared = new_state();
+    change(&shared, "voter", |state| state.term = 50);
+    let state = shared.lock();
+    while state.term > 10 {
+        for round in 0..3 {
+            keep(last(&[round]));
+        }
+    }
+}
+
+fn clock() {
+    let node = Node::new("fast");
+    node.advance_clock(200 * MILLISECOND);
+    node.spawn("ticker", || keep(Instant::now() + MILLISECOND)).join().unwrap();
+}
+
+struct Emptied(RefCell<Vec<u8>>);
+
+impl Debug for Emptied {
+    fn fmt(&self, formatter: &mut Formatter<'_>) -> fmt::Result {
+        self.0.take().fmt(formatter)
+    }
+}
+
+fn disturbing_debug() {
+    let (emptied, plain) = (Emptied(RefCell::new(vec![1, 2])), 8);
+    let left = emptied.0.borrow().len() + plain;
+    keep(left);
+}
+
+struct Job {
+    id: u64,
+    name: String,
+}
+
+enum Role {
+    Leader { counts: Vec<u64> },
+}
+
+/// Each statement would fail to compile if its probes borrowed or captured more than it does.
+fn unusual() {
+    let job = Job { id: 4, name: "a//b".to_owned() };
+    let task = move || {
+        let Job { id, .. } = job;
+        id + 8
+    };
+    let mut name = job.name;
+    let (mut first, mut second) = (task(), job.id);
+    (first, second) = (second, first);
+    #[cfg(not(any()))]
+    name.push('!');
+    #[cfg(any())]
+    missing.push('?');
+    let is_path = name.is_empty() || name.contains("a//b");
+
+    let shared = new_state();
+    let state = &mut *shared.lock();
+    let peer = &mut state.peers[2];
+    peer.matched = state.term + first;
+    let mut role = Role::Leader { counts: vec![0] };
+    let Role::Leader { counts } = &mut role;
+    counts[0] = second;
+    mem::swap(&mut state.term, &mut state.commit);
+    keep((is_path, state.log.drain(..).count()));
+}

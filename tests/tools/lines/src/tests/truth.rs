@@ -1,0 +1,78 @@
+//! Tests the cases in which a listing could easily say something false.
+
+use plumbing::listing_request::{Choice, ChosenTurn, Moment, Question, Relevance};
+use probed::protocol::Search;
+
+use super::program::{Run, SAMPLE};
+use crate::replay::Replay;
+
+/// Returns the choice of the run's first turn.
+fn first_turn(run: &Run<'_>) -> Choice {
+    let turn = run.replays().record(&Default::default(), Search::Hit(1)).unwrap().found[0];
+    let chosen = ChosenTurn { moment: Moment { turn, event: u64::MAX }, relevance: Relevance::Marked };
+    Choice { turns: vec![chosen], ..Choice::default() }
+}
+
+#[test]
+fn a_heading_gives_a_clock_that_differs() {
+    SAMPLE.run("clock").at("Instant::now() + MILLISECOND").has(&["0.000 fast (its own clock shows 0.200s)"]);
+}
+
+#[test]
+fn a_lock_never_gets_the_mark() {
+    let mut run = SAMPLE.run("folding");
+    let choice = Choice { mark: Some(SAMPLE.place("let mut state = shared.lock();")), ..first_turn(&run) };
+    run.ask(Question::Failure(choice)).has(&["sorted.sort()"]).lacks("\n>");
+}
+
+#[test]
+fn long_operands_show_where_they_differ() {
+    SAMPLE.run("folding").line("let is_same =").has(&[", 1, 1", "==", ": no"]).lacks("not printed");
+}
+
+#[test]
+fn only_the_execution_that_panics_is_marked_and_nothing_after_it_is_listed() {
+    let mut run = SAMPLE.run("panic");
+    let choice = first_turn(&run);
+    let stack = ["call: checked(count)", "it is positive"].map(|code| SAMPLE.place(code)).to_vec();
+    let panic = Some((choice.turns[0].moment.turn, stack.clone()));
+    let listing = run.ask(Question::Failure(Choice { mark: stack.last().cloned(), panic, ..choice }));
+    let listing = listing.has(&["and panics", "count = 1", "count = 0", "> sample.rs"]).marks("checked_sub");
+    assert_eq!(listing.0.matches("is_stale: count > 9").count(), 1);
+}
+
+#[test]
+fn a_panic_in_untraced_code_is_named() {
+    let mut run = SAMPLE.run("folding");
+    let choice = first_turn(&run);
+    let panic = Some((choice.turns[0].moment.turn, vec!["src/view.rs:7:1".to_owned()]));
+    run.ask(Question::Failure(Choice { panic, ..choice })).has(&["it panics at src/view.rs:7:1"]);
+}
+
+#[test]
+fn an_endless_loop_shows_its_first_iterations_and_the_origin_of_its_condition() {
+    let mut run = SAMPLE.run_without_record("endless");
+    run.request.run.hangs = true;
+    run.request.run.identity = SAMPLE.identity_of_hang("endless");
+    let listing = run.ask(Question::Failure(Choice::default())).marks("while state.term > 10");
+    let listing = listing.has(&["50 > 10: yes", "50 > 10: yes", "still repeating", "`state.term` = 50", "`voter`"]);
+    assert!(listing.0.lines().count() < 30);
+    run.line("while state.term > 10").has(&["times before the run was stopped"]);
+}
+
+#[test]
+fn a_value_that_its_debug_code_changes_is_not_shown() {
+    SAMPLE.run("debug").at("keep(left)").has(&["plain = 8", "left = 10"]).lacks("emptied =");
+}
+
+#[test]
+fn unusual_statements_keep_their_probes_and_labels() {
+    SAMPLE
+        .run("unusual")
+        .at("keep((is_path")
+        .has(&["first = 4; second = 12"])
+        .has(&["name.push('!');", r#"name: "a//b" -> "a//b!""#])
+        .has(&[r#"name.contains("a//b"): yes"#])
+        .has(&["commit: 0 -> 1", "term: 1 -> 0"])
+        .lacks("missing");
+}

@@ -1,0 +1,201 @@
+//! Defines what `lab why` asks of the program that lists a student's lines. It is passed in a temporary JSON file.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+/// A question about one run, with all that the record of that run can tell.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Request {
+    /// The root of the workspace.
+    pub root: PathBuf,
+    /// The folder for the copy and for temporary files.
+    pub folder: PathBuf,
+    /// The options of cargo with which `lab` was built.
+    pub build_options: Vec<String>,
+    /// The student's source files, relative to `root`.
+    pub files: Vec<String>,
+    /// How to repeat the run.
+    pub run: Repetition,
+    /// The command that asks about this run, without the question.
+    pub command: String,
+    /// The name of each node.
+    pub nodes: Vec<String>,
+    /// The inputs of the run's turns, in the order of their events.
+    pub inputs: Vec<Input>,
+    /// The exit code for the run's verdict.
+    pub exit_code: u8,
+    /// True if nothing is to be folded.
+    pub is_verbose: bool,
+    /// What to list.
+    pub question: Question,
+}
+
+/// How a program with probes repeats a run.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Repetition {
+    /// The arguments that select the run.
+    pub arguments: Vec<String>,
+    /// The student's own test that the run belongs to.
+    pub own_test: Option<OwnTest>,
+    /// True if the run prints anything.
+    pub prints: bool,
+    /// How the ordinary run has ended.
+    pub identity: Identity,
+    /// True if the run never ends, because a thread loops after its last operation.
+    pub hangs: bool,
+}
+
+/// A lab test that a student has written.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct OwnTest {
+    /// The name of the lab test.
+    pub name: String,
+    /// The arguments that select its program for `cargo test`.
+    pub selection: Vec<String>,
+    /// The arguments that make that program run it.
+    pub arguments: Vec<String>,
+}
+
+/// Two runs have the same identity if they perform the same operations, and both pass or both fail.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub struct Identity {
+    /// The run's hash.
+    pub hash: u64,
+    /// The number of its operations.
+    pub operations: u64,
+    /// True if it fails.
+    pub fails: bool,
+}
+
+/// What to list.
+#[derive(Serialize, Deserialize)]
+pub enum Question {
+    /// The turns behind a failure.
+    Failure(Choice),
+    /// The turns of an RPC.
+    Call(Choice),
+    /// The turn with the probe hit that has this number.
+    At(u64),
+    /// The executions of a line, which is given as `FILE:LINE`, on one node or on all.
+    Line(String, Option<u32>),
+    /// The writes of a field, which is given as `NAME` or `TYPE.NAME`, on one node or on all.
+    Field(String, Option<u32>),
+}
+
+impl Default for Question {
+    fn default() -> Self {
+        Self::Failure(Choice::default())
+    }
+}
+
+/// The turns that the record suggests.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Choice {
+    /// The turns of the run itself. The same turn may be chosen for several of its events.
+    pub turns: Vec<ChosenTurn>,
+    /// The server that the test has started from a copy of its disk, if the failure is about one.
+    pub copy: Option<DiskCopy>,
+    /// The location that the report marks.
+    pub mark: Option<String>,
+    /// What the marked statement does, if the report has found one.
+    pub label: Option<String>,
+    /// The turn that panics, with the source lines of its stack.
+    pub panic: Option<(Turn, Vec<String>)>,
+    /// True if clients have got wrong results, which no single turn explains.
+    pub is_of_clients: bool,
+    /// The folder of the crate that the test is about.
+    pub tested_crate: Option<String>,
+}
+
+/// A turn to list.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct ChosenTurn {
+    /// The event for which the turn is chosen.
+    pub moment: Moment,
+    /// Why it is chosen.
+    pub relevance: Relevance,
+}
+
+/// Why a turn is listed, in ascending order of importance.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum Relevance {
+    /// It is the latest turn of its kind.
+    Idle,
+    /// It wakes a more important turn or shares a call with one, or it is the latest of its kind to have an effect.
+    Related,
+    /// The story cites it, or it executes the log entry of a cited call.
+    Cited,
+    /// The report marks it.
+    Marked,
+    /// It is the last turn of the thread that should have ended a stall.
+    Stalled,
+}
+
+/// What one thread executes until it waits. See `labsim::line_probes::Turn`.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
+pub struct Turn {
+    /// The number of the nested simulation, counted from 1, or 0 for the run itself.
+    pub copy: u32,
+    /// The thread's serial number.
+    pub thread: u32,
+    /// The turn's position among those of its thread.
+    pub waits: u32,
+    /// The node whose code the thread runs.
+    pub node: Option<u32>,
+}
+
+/// An event, with the turn in which it happens.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Moment {
+    /// The turn.
+    pub turn: Turn,
+    /// The event's number.
+    pub event: u64,
+}
+
+/// Something that makes a turn run, or gives it a value.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Input {
+    /// When the turn gets it.
+    pub moment: Moment,
+    /// What happens, as a phrase whose subject is the thread. It is `None` for an input that the thread only fetches.
+    pub cause: Option<String>,
+    /// Where the value comes from, if that is certain.
+    pub source: Option<Source>,
+}
+
+/// The event that has sent or saved a value.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Source {
+    /// The sending or the save.
+    pub moment: Moment,
+    /// How the value travels.
+    pub carrier: Carrier,
+}
+
+/// How a value travels from one turn to another.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Carrier {
+    /// The request of the call with this number.
+    Request(u64),
+    /// The reply to the call with this number.
+    Reply(u64),
+    /// A channel.
+    Channel,
+    /// The closure of a new thread.
+    Spawn,
+    /// The server's disk.
+    Disk,
+}
+
+/// The last time before an event that the test started a server from a copy of its disk.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct DiskCopy {
+    /// The event that reports on the copy.
+    pub event: u64,
+    /// The server's number in its group.
+    pub server: u32,
+    /// The server's last save, if its disk has no other changes.
+    pub save: Option<Moment>,
+}

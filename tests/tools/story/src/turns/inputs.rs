@@ -1,0 +1,123 @@
+//! Says why each turn runs, and which event has sent or saved the values that it receives.
+//!
+//! A source is named only if the record proves it.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use plumbing::listing_request::{Carrier, Input, Moment, Source};
+use raft_interface::ServerId;
+
+use super::Turns;
+use crate::events::Action::{Load, Put, Take};
+use crate::events::What::{
+    Call, Compact, Deliver, Flow, Invoke, Kill, NoReply, Sync, ThreadBegin, Timer, Waits, Write,
+};
+use crate::events::sentences::{gist, quote, wakes_after};
+use crate::events::{Body, Event, Key, Wait};
+
+/// The messages that have been put into a channel, and not yet taken.
+#[derive(Default)]
+struct Queue<'a> {
+    puts: VecDeque<Event<'a>>,
+    /// True if a sender has had to wait since the channel was last empty.
+    has_blocked: bool,
+    /// True if several threads have sent since then. One of them may have overtaken another that was waiting.
+    has_rivals: bool,
+}
+
+impl<'a> Turns<'a> {
+    /// Returns the inputs of all turns, in order.
+    pub fn inputs(&'a self) -> Vec<Input> {
+        let mut inputs = Vec::new();
+        let mut queues = BTreeMap::<u64, Queue<'_>>::new();
+        let mut latest_of_threads = BTreeMap::new();
+        for event in &self.trace.events {
+            let previous = latest_of_threads.insert(event.thread, event);
+            let put = follow_channels(&mut queues, event, previous).filter(|_| self.trace.is_complete());
+            let Some(moment) = self.moment(event) else { continue };
+
+            let cause = self.cause_in(event).or_else(|| self.cause_before(moment, previous?));
+            let source = match event.what {
+                Deliver(it) if it.is_request => self.trace.cause(event).zip(Some(Carrier::Request(it.call))),
+                Deliver(it) => self.trace.cause(event).zip(Some(Carrier::Reply(it.call))),
+                ThreadBegin => self.trace.spawn_of(event.thread).zip(Some(Carrier::Spawn)),
+                Flow(Take) => put.zip(Some(Carrier::Channel)),
+                Flow(Load) => self.last_save(event.node, event.number).zip(Some(Carrier::Disk)),
+                _ => None,
+            };
+            let source = source.and_then(|(event, carrier)| Some(Source { moment: self.moment(event)?, carrier }));
+            // A receipt without a source still keeps a value from being attributed to an earlier one.
+            if cause.is_some() || matches!(event.what, Flow(Load)) {
+                inputs.push(Input { moment, cause, source });
+            }
+        }
+        inputs
+    }
+
+    /// Returns the last write of `server` before the event `end`, if it was synced.
+    pub(super) fn last_save(&'a self, server: Option<ServerId>, end: u64) -> Option<Event<'a>> {
+        let mut of_disk = self.trace.on_node_until(server, end).rev().filter(is!(Write { .. } | Sync { .. }));
+        of_disk.next().filter(is!(Sync { .. }))?;
+        of_disk.find(is!(Write { .. })).filter(|write| write.number >= self.trace.complete_from())
+    }
+
+    /// Describes `event` if it makes its thread run.
+    fn cause_in(&self, event: Event<'_>) -> Option<String> {
+        let name = |node| self.trace.name(node);
+        Some(match event.what {
+            Deliver(it) if it.is_request => format!("handles call {} from {}: {}", it.call, name(it.from), gist(event)),
+            Deliver(it) if matches!(it.body, Body::SnapshotReply) => {
+                format!("receives {}'s reply to InstallSnapshot, call {}", name(it.from), it.call)
+            }
+            Deliver(it) => format!("receives {}'s reply to call {}: {}", name(it.from), it.call, gist(event)),
+            NoReply { call, .. } => format!("gets no reply to call {call}"),
+            Compact { index } => format!("calls `snapshot` with index {index}"),
+            Invoke { what, .. } => format!("calls {}", quote(what, None)),
+            Timer { waited } => wakes_after(waited),
+            ThreadBegin => "starts".to_owned(),
+            _ => match event.received_index() {
+                Some(index) if event.is_snapshot_message() => format!("receives a snapshot up to entry {index}"),
+                Some(index) => format!("receives entry {index}"),
+                None => event.does(Take).then(|| "receives a message from a channel".to_owned())?,
+            },
+        })
+    }
+
+    /// Describes why a turn runs, if it begins at `moment`, and the thread's `previous` event tells why.
+    fn cause_before(&self, moment: Moment, previous: Event<'_>) -> Option<String> {
+        let earlier = self.moment(previous).filter(|earlier| earlier.turn != moment.turn)?;
+        let is_next = earlier.turn.waits.wrapping_add(1) == moment.turn.waits;
+        match previous.what {
+            Call { command, .. } if is_next => Some(format!("calls `start` with `{}`", quote(command, None))),
+            Kill if is_next => Some("calls `kill`".to_owned()),
+            _ => Some(format!("is woken by `{}`", self.trace.thread_name(self.trace.linked(previous, Key::WOKEN_BY)?))),
+        }
+    }
+}
+
+/// Updates `queues` for `event`, which follows `previous` in its thread. If it takes a message, returns who has put it.
+fn follow_channels<'a>(
+    queues: &mut BTreeMap<u64, Queue<'a>>,
+    event: Event<'a>,
+    previous: Option<Event<'a>>,
+) -> Option<Event<'a>> {
+    match event.what {
+        Flow(Put) if !event.is_unsent() => {
+            let queue = queues.entry(event.channel()?).or_default();
+            queue.has_rivals |= queue.puts.back().is_some_and(|earlier| earlier.thread != event.thread);
+            queue.puts.push_back(event);
+        }
+        Waits(Wait::Send) => queues.get_mut(&previous?.channel()?)?.has_blocked = true,
+        Flow(Take) => {
+            let channel = event.channel()?;
+            let queue = queues.get_mut(&channel)?;
+            let put = queue.puts.pop_front().filter(|_| !(queue.has_blocked && queue.has_rivals));
+            if queue.puts.is_empty() {
+                queues.remove(&channel);
+            }
+            return put;
+        }
+        _ => {}
+    }
+    None
+}
