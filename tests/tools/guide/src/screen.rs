@@ -221,11 +221,12 @@ impl Screen {
             .obstacle()
             .and_then(listing::arguments)
             .map(|_| if self.has_listing() { "l report" } else { "l lines" });
+        let code = page.and(lines).map(|_| "c with code");
         let pass = self.obstacle().and_then(|obstacle| obstacle.passable.as_ref()).map(|_| "p skip");
         let edit = self.marked_place().map(|_| "e edit");
         let handout = self.task_place().map(|_| "d handout");
         let always = ["r rerun", "arrows/space scroll", "q quit"];
-        let keys = [hint, task, edit, handout, lines, page, pass].into_iter().flatten().chain(always);
+        let keys = [hint, task, edit, handout, lines, page, code, pass].into_iter().flatten().chain(always);
         Vec::from_iter(keys).join("   ")
     }
 }

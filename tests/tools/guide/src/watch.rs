@@ -131,6 +131,7 @@ impl Session {
             Key::Char('h' | 'H' | '?') => self.screen.give_hint(),
             Key::Char('t' | 'T') => self.screen.toggle_task(),
             Key::Char('l' | 'L') => self.toggle_listing(),
+            Key::Char('c' | 'C') => self.begin_listing(true),
             Key::Char('e' | 'E') => self.edit(self.screen.marked_place().or(self.screen.task_place()), terminal),
             Key::Char('d' | 'D') => self.edit(self.screen.task_place(), terminal),
             Key::Char('o' | 'O') => self.screen.answer = Some(self.open_page()),
@@ -151,9 +152,15 @@ impl Session {
         if self.screen.has_listing() {
             return self.screen.show_listing(None);
         }
+        self.begin_listing(false);
+    }
+
+    /// Starts to list the lines behind the displayed failure. If it `opens_page`, a browser then shows them too.
+    fn begin_listing(&mut self, opens_page: bool) {
         let answer = match self.screen.obstacle().and_then(listing::arguments) {
-            Some(_) if self.listing.is_some() => LISTING.to_owned(),
-            Some(arguments) if self.round.is_none() && self.screen.has_current_report() => {
+            Some(_) if self.listing.is_some() && !opens_page => LISTING.to_owned(),
+            Some(mut arguments) if self.round.is_none() && self.screen.has_current_report() => {
+                arguments.extend(opens_page.then(|| "--open".to_owned()));
                 let listing = Listing::begin(&self.request.root, &arguments);
                 let answer = listing
                     .as_ref()

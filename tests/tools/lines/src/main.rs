@@ -15,6 +15,7 @@
 //! | `recorded` | Holds the turns that the replays have kept, and notes those that are still needed |
 //! | `origins` | Follows the values of a turn back to their writers |
 //! | `listing`, `executions`, `field` | Format the result of `--lines` and `--at`, of `--line`, and of `--field` |
+//! | `page_code` | Puts the same rows and origins on the run page, for `--html` and `--open` |
 //! | `notes`, `layout` | Describe the values of one line, and fit them beside it |
 //!
 //! Boundary: This program does not read the record. `lab` suggests the turns, and names the student's files.
@@ -28,6 +29,7 @@ mod layout;
 mod listing;
 mod notes;
 mod origins;
+mod page_code;
 mod probe;
 mod recorded;
 mod replay;
@@ -72,7 +74,14 @@ fn answer() -> Result<ExitCode, String> {
         Line::find(&sources, &request.root, place)?; // A mistyped line need not wait for the build.
     }
     let mut replays = Replays::build(&request, &mut sources)?;
-    let text = text(&request, &sources, &mut replays)?;
+    let mut text = text(&request, &sources, &mut replays)?;
+    if let Some(page) = &request.page {
+        page_code::write(&request, page, &sources, &mut replays)?;
+        let is_passing = matches!(request.question, Question::Failure(_)) && !request.run.identity.fails;
+        if is_passing || page_code::file_of(page)?.is_standard_output() {
+            text.clear();
+        }
+    }
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(format!("could not print the lines: {error}")),
         _ => Ok(request.exit_code.into()),

@@ -118,6 +118,12 @@ impl Notes {
         is_first
     }
 
+    /// Returns the notes for a page, which shows the values that the line reads by themselves.
+    pub(crate) fn without_inputs(&self) -> Self {
+        let indexes = self.inputs.iter().filter(|(input, _)| !input.contains(" = "));
+        Self { inputs: indexes.cloned().collect(), ..self.clone() }
+    }
+
     /// Says that the next values are known only after the lines below this one have run.
     pub(crate) fn defer(&mut self) {
         self.deferred = Some(self.results.len());

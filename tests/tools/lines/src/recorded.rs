@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use plumbing::listing_request::{Carrier, Input, Question, Request, Source, Turn};
+use plumbing::listing_request::{Carrier, Input, Moment, Question, Request, Source, Turn};
 use probed::protocol::{Recording, Search, Trace};
 
 use crate::replay::Replay;
@@ -67,7 +67,13 @@ impl<'r> Recorded<'r> {
         if !self.kept.contains(&turn) {
             self.missing.borrow_mut().insert(turn);
         }
-        self.recording.traces.iter().find(|trace| trace.turn == turn)
+        let traces = &self.recording.traces;
+        traces.binary_search_by_key(&turn, |trace| trace.turn).ok().map(|position| &traces[position])
+    }
+
+    /// Makes this replay the last one, although the answer has asked for more turns.
+    pub(crate) fn forget_missing(&self) {
+        self.missing.borrow_mut().clear();
     }
 
     /// Returns how many turns the answer has asked for that were not kept.
@@ -114,6 +120,14 @@ impl<'r> Recorded<'r> {
         let earlier = self.inputs.range(Turn { waits: 0, node: None, ..turn }..=turn);
         let first = earlier.flat_map(|(_, inputs)| inputs).next()?;
         first.source.as_ref().filter(|source| source.carrier == Carrier::Spawn)
+    }
+
+    /// Returns the event at which the student's code has caused the sending at `moment`. With `call_then`, a new thread
+    /// sends the request before it runs any of that code.
+    pub(crate) fn behind_sending(&self, moment: Moment) -> Moment {
+        let has_no_hits = self.trace(moment.turn).is_none() && self.kept.contains(&moment.turn);
+        let spawn = self.spawn(moment.turn).filter(|_| has_no_hits && moment.turn.waits == 0);
+        spawn.map_or(moment, |spawn| spawn.moment)
     }
 
     fn inputs_of(&self, turn: Turn) -> &'r [&'r Input] {

@@ -67,9 +67,12 @@ impl Sources {
 
     /// Returns the file and the line of the write at `point`, as a listing shows them.
     pub(crate) fn place_of_write(&self, point: Point) -> String {
+        format!("{}:{}", self.short_name(self.file_of(point.probe)), self.line_of_write(point))
+    }
+
+    pub(crate) fn line_of_write(&self, point: Point) -> usize {
         let probe = self.probe(point.probe);
-        let line = probe.values().and_then(|(_, values)| values.get(point.position)?.line).unwrap_or(probe.line);
-        format!("{}:{line}", self.short_name(self.file_of(point.probe)))
+        probe.values().and_then(|(_, values)| values.get(point.position)?.line).unwrap_or(probe.line)
     }
 
     /// Returns the position of the file and the line at a `place` such as `raft/src/lib.rs:12:5`.

@@ -2,19 +2,19 @@
 // The arguments are the folder of the classes and the folder of the runs. Without the second, only the classes are checked.
 "use strict";
 const assert = require("node:assert/strict");
-const { execFileSync } = require("node:child_process");
 const fs = require("node:fs");
 const path = require("node:path");
 const { chromium } = require(path.resolve("target/browser/node_modules/playwright-core"));
 const { itPlays } = require("./player.js");
 const { drawn } = require("./reader.js");
+const { writePage } = require("./write_page.js");
 
 const entriesOf = (folder) => (fs.statSync(folder, { throwIfNoEntry: false })?.isDirectory() ? fs.readdirSync(folder).sort().map((name) => path.resolve(folder, name)) : []);
 // Each of these files exports `uses`: pairs of a page's path in the folder of the runs, and a function that uses the page.
-// A passing run, given as `{ test, seed }`, may stand in place of the path.
+// A passing run, given as `{ test, seed }`, may stand in place of the path. See `write_page.js`.
 const filesOfLabs = ["tests/suites", "labs"].flatMap(entriesOf).filter((lab) => fs.statSync(lab).isDirectory())
   .flatMap((lab) => entriesOf(path.join(lab, "browser"))).filter((file) => file.endsWith(".js"));
-const uses = ["./uses.js", "./groups.js", "./lab_hooks.js", "./player.js", "./inspector.js", "./small_window.js", "./moments.js", ...filesOfLabs].flatMap((file) => {
+const uses = ["./uses.js", "./groups.js", "./lab_hooks.js", "./player.js", "./inspector.js", "./small_window.js", "./code.js", "./moments.js", ...filesOfLabs].flatMap((file) => {
   assert.ok(Array.isArray(require(file).uses), `${file} must export the list \`uses\``);
   return require(file).uses;
 });
@@ -188,15 +188,6 @@ const checkClasses = async (browser) => {
   console.log(`the pages of ${names.length} classes show their grades`);
 };
 
-// Writes the page of a run, and returns its path in the folder of the runs.
-const writePage = ({ test, seed }) => {
-  const file = `replayed/${path.basename(test)}-${seed}.html`;
-  fs.mkdirSync(path.join(folder, "replayed"), { recursive: true });
-  const replay = ["lab", "replay", test, "--seed", `${seed}`, "--html", path.join(folder, file)];
-  execFileSync("cargo", replay, { stdio: "pipe", encoding: "utf8" });
-  return file;
-};
-
 const checkRuns = async (browser) => {
   const pages = fs.readdirSync(folder).filter((file) => file.endsWith(".html"));
   assert.ok(pages.length > 0, `no pages in ${folder}`);
@@ -209,7 +200,7 @@ const checkRuns = async (browser) => {
   let used = 0;
   const visitAndPlay = async (run, use) => {
     if (!`${run.test ?? run} ${use?.name}`.includes(only)) return;
-    const file = typeof run === "string" ? run : writePage(run);
+    const file = typeof run === "string" ? run : writePage(folder, run);
     await visit(tab, file, async (...given) => {
       await use?.(...given);
       if (!played.has(file)) await itPlays(...given);
@@ -234,9 +225,18 @@ const checkRuns = async (browser) => {
   console.log(`${used} uses work, ${played.size} pages play, and the states of ${runs.length} more runs are right`);
 };
 
+// The pages of planted bugs, which only the tests in the scratch workspace write.
+const checkPlanted = async (browser) => {
+  const tab = await browser.newPage();
+  const { planted } = require("./code.js");
+  for (const [file, use] of planted) await visit(tab, file, use);
+  console.log(`${planted.length} uses of the pages of planted bugs work`);
+};
+
 (async () => {
   const browser = await chromium.launch({ executablePath: process.env.BROWSER, args: ["--no-sandbox"] });
   try {
+    if (process.env.PLANTED) return await checkPlanted(browser);
     if (!process.env.ONLY) await checkClasses(browser);
     if (folder !== undefined) await checkRuns(browser);
   } finally {

@@ -21,12 +21,12 @@ const pairs = async (page, section) => Object.fromEntries(
 );
 
 /**
- * Opens a changed copy of a page.
- * @type {(page: Page, address: string, change: (run: any) => void, view: string) => Promise<void>}
+ * Opens a copy of a page in which the data with this `id` is changed.
+ * @type {(page: Page, address: string, change: (run: any) => void, view: string, id?: string) => Promise<void>}
  */
-const openChanged = async (page, address, change, view) => {
+const openChanged = async (page, address, change, view, id = "run") => {
   const copy = new URL("changed.html", address.replace(/\/pages\/.*/, "/"));
-  fs.writeFileSync(copy, fs.readFileSync(new URL(address), "utf8").replace(/(?<=id="run">).*?(?=<\/script>)/s, (packed) => {
+  fs.writeFileSync(copy, fs.readFileSync(new URL(address), "utf8").replace(new RegExp(`(?<=id="${id}">).*?(?=</script>)`, "s"), (packed) => {
     const run = JSON.parse(packed);
     change(run);
     return JSON.stringify(run).replaceAll("<", "\\u003c");
@@ -186,7 +186,7 @@ const smallThingsAreRight = async (page) => {
 };
 
 /** @type {[string, Use][]} */
-module.exports.uses = [
+const uses = [
   ["red/version-2.html", theLastLineLeadsToItsMessageAndBack],
   ["red/version-2.html", aLineOfTheStoryIsRestoredWithItsCall],
   ["initial_election_2a.html", anElectionIsCausedByItsTimer],
@@ -197,3 +197,5 @@ module.exports.uses = [
   ["backup_2b.html", aClickOnALogSelectsItsEntry],
   ["backup_2b.html", theStudentsTextStaysText],
 ];
+
+module.exports = { openChanged, uses };

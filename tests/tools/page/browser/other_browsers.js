@@ -1,5 +1,5 @@
 // @ts-check
-// Uses two pages in Firefox, through WebDriver BiDi, or in WebKitGTK, through classic WebDriver. Playwright drives only
+// Uses three pages in Firefox, through WebDriver BiDi, or in WebKitGTK, through classic WebDriver. Playwright drives only
 // its own builds of these browsers. The arguments are `firefox` or `webkit`, and the folder of the runs.
 "use strict";
 const assert = require("node:assert/strict");
@@ -11,6 +11,7 @@ const os = require("node:os");
 const path = require("node:path");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { pathToFileURL } = require("node:url");
+const { writePage } = require("./write_page.js");
 
 /**
  * @typedef {object} Driver
@@ -131,6 +132,8 @@ const usePages = async (driver, folder, name) => {
   /** @type {(value: string) => Promise<unknown>} */
   const press = (value) => driver.perform([{ type: "key", id: "keys", actions: [{ type: "keyDown", value }, { type: "keyUp", value }] }]);
 
+  const withCode = writePage(folder, { test: "basic_agree_2b", seed: 0, why: ["--call", "1"] });
+
   await open("red/version-2.html");
   await expect("#inspector h2", /has no vote in that term/);
   await expect("#picture", /withdraws its vote/);
@@ -147,6 +150,14 @@ const usePages = async (driver, folder, name) => {
   fs.writeFileSync(path.join(folder, `${name}.png`), await driver.screenshot(), "base64");
   for (const key of "vk") await press(key);
   await expect("#caption.now", /^6/);
+
+  await open(withCode);
+  await expect("#inspector .of-turn", /thread `.*` .*\.rs\d+/);
+  await click("#steps button");
+  await expect("#inspector .of-heading ~ .of-turn", /thread `.*\.rs\d+.* = /);
+  await driver.evaluate(`\`\${${element("#code-rows a.value")}.scrollIntoView({ block: "center" })}\``);
+  await click("#code-rows a.value");
+  await expect("#inspector .of-turn:first-child .now", /previous execution/);
 };
 
 (async () => {

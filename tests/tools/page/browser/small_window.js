@@ -25,7 +25,7 @@ const flawsOfLayout = () => {
     if (element.clientWidth < 270 || element.clientHeight < 150) flaws.push(`too small: ${element.id}`);
   }
   // Only the diagram and preformatted text may scroll sideways.
-  for (const element of visible("#story, #inspector, #roster, #rows, #rows .row, #states > div:not(.chart), #states .values:not([title])")) {
+  for (const element of visible("#story, #inspector, #code-rows, #roster, #rows, #rows .row, #states > div:not(.chart), #states .values:not([title])")) {
     if (element.scrollWidth > element.clientWidth + 1) flaws.push(`cut off: ${nameOf(element)}`);
   }
   for (const element of visible("#states > div:not(.chart)")) {
@@ -147,7 +147,7 @@ const theKeyboardScrollsAndSelects = async (page) => {
 };
 
 /** @type {[string, Use][]} */
-module.exports.uses = [
+const uses = [
   ["red/smaller.html", nothingIsCutOff],
   ["many_elections_2a.html", nothingIsCutOff],
   ["unreliable_one_key_3a.html", nothingIsCutOff],
@@ -158,3 +158,5 @@ module.exports.uses = [
   ["backup_2b.html", tabReachesEveryControl],
   ["red/smaller.html", theKeyboardScrollsAndSelects],
 ];
+
+module.exports = { HALF_SCREEN, flawsOfLayout, nothingIsCutOff, tabTo, uses };

@@ -21,6 +21,7 @@
 //! | `scripts/log_scale.js`, `logs.js` | Compare the servers' logs, and draw them on one scale |
 //! | `scripts/states.js`, `story.js`, `locks.js`, `overview.js`, `events.js` | Render the panels around the diagram |
 //! | `scripts/inspector.js`, `*_sections.js` | Explain the selection, in one panel with a list of sections |
+//! | `scripts/code.js`, `code_rows.js` | Unpack the code that ran, if the page has it, and render the lines of a turn |
 //! | `scripts/causes.js` | Finds an event's causes and effects |
 //! | `scripts/what_if.js` | Generates a file that drops, delays or restores a message |
 //! | `scripts/tracks.js`, `timers.js`, `flights.js` | Track nodes, links, election timers and messages for the player |
@@ -44,10 +45,13 @@ use serde::Serialize;
 use self::event_packing::pack;
 
 const FRAME: &str = include_str!("page.html");
+/// The element of the frame that [`with_code`] fills.
+const NO_CODE: &str = r#"<script type="application/json" id="code">null</script>"#;
 const STYLE: &str = concat!(
     include_str!("page.css"),
     include_str!("logs.css"),
     include_str!("inspector.css"),
+    include_str!("code.css"),
     include_str!("player.css")
 );
 /// The page's JavaScript sources, in dependency order.
@@ -75,6 +79,9 @@ const SCRIPTS: &[&str] = &[
     include_str!("scripts/event_sections.js"),
     include_str!("scripts/message_sections.js"),
     include_str!("scripts/state_sections.js"),
+    include_str!("scripts/code.js"),
+    include_str!("scripts/code_rows.js"),
+    include_str!("scripts/code_sections.js"),
     include_str!("scripts/inspector.js"),
     include_str!("scripts/overview.js"),
     include_str!("scripts/events.js"),
@@ -109,8 +116,7 @@ pub fn write(
     lab_scripts: &[&str],
     to: &mut dyn Write,
 ) -> io::Result<()> {
-    // Escape `<`, the only character that can begin markup inside a script. In JSON, it occurs only within strings.
-    let run = serde_json::to_string(&pack(header, record, words)?)?.replace('<', "\\u003c");
+    let run = escaped(&serde_json::to_string(&pack(header, record, words)?)?);
     let script = format!("\"use strict\";\n{}", SCRIPTS.concat());
     let labs: String = lab_scripts.iter().map(|script| script_element(script)).collect();
     let mut rest = FRAME;
@@ -121,6 +127,16 @@ pub fn write(
         rest = after;
     }
     to.write_all(rest.as_bytes())
+}
+
+/// Adds the code that ran to a `page` that [`write()`] has written. `scripts/code.js` describes the JSON text `code`.
+pub fn with_code(page: &str, code: &str) -> String {
+    page.replacen(NO_CODE, &NO_CODE.replace("null", &escaped(code)), 1)
+}
+
+/// Escapes `<`, the only character that can begin markup inside a script. In JSON, it occurs only within strings.
+fn escaped(json: &str) -> String {
+    json.replace('<', "\\u003c")
 }
 
 /// Wraps a lab's script in its own element and block, so that its names and syntax errors cannot affect other labs.
@@ -156,6 +172,12 @@ mod tests {
         let ends = |page: &str| page.to_lowercase().matches("</script").count();
         assert_eq!(ends(&page), ends(&page_with(&[])) + 2);
         assert!(page.find("other();") < page.rfind("start();"), "the labs come before the first drawing");
+    }
+
+    #[test]
+    fn code_cannot_end_its_element() {
+        let page = with_code(&page_with(&[]), r#"["é</script><!--"]"#);
+        assert!(page.contains(r#"id="code">["é\u003c/script>\u003c!--"]</script>"#));
     }
 
     #[test]

@@ -29,6 +29,21 @@ pub struct Request {
     pub is_verbose: bool,
     /// What to list.
     pub question: Question,
+    /// The run page that gets the code, if one is wanted.
+    pub page: Option<Page>,
+}
+
+/// A run page that still lacks its code.
+#[derive(Serialize, Deserialize)]
+pub struct Page {
+    /// The ordinary page.
+    pub html: String,
+    /// Where the page with code goes. `lab` has checked that it may be written.
+    pub path: PathBuf,
+    /// True if a browser is to show it.
+    pub is_opened: bool,
+    /// The events that have a turn, in order.
+    pub moments: Vec<Moment>,
 }
 
 /// How a program with probes repeats a run.

@@ -37,6 +37,7 @@ struct Listener {
     traces: BTreeMap<Turn, Trace>,
     found: Vec<Turn>,
     executions: Executions,
+    latest: Ends<Turn>,
 }
 
 pub(crate) fn install(plan: &'static Plan) {
@@ -51,6 +52,7 @@ pub(crate) fn install(plan: &'static Plan) {
         traces: BTreeMap::new(),
         found: Vec::new(),
         executions: Executions::default(),
+        latest: Ends::default(),
     });
     line_probes::listen(hear);
 }
@@ -67,6 +69,7 @@ pub(crate) fn finish(ending: Result<Identity, String>) -> Recording {
             executions: Ends::default(),
             ran_in_copy: false,
             fields: Vec::new(),
+            latest: Ends::default(),
         },
     }
 }
@@ -138,7 +141,8 @@ impl Listener {
             Search::Copy(DiskCopy { event, server, .. }) => {
                 turn.copy != 0 && turn.node == Some(server) && self.copy_event < event
             }
-            Search::Line(_) | Search::Field(_) => false,
+            Search::Latest(kept) if turn.copy == 0 => return self.latest.push_last(turn, kept),
+            Search::Line(_) | Search::Field(_) | Search::Latest(_) => false,
         };
         if is_found && self.found.last() != Some(&turn) {
             self.found.retain(|other| other.copy == turn.copy);
@@ -178,6 +182,7 @@ impl Listener {
             executions: self.executions.traces,
             ran_in_copy: self.executions.ran_in_copy,
             fields: self.observer.field_log.types,
+            latest: self.latest,
         }
     }
 }

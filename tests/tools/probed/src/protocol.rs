@@ -126,6 +126,8 @@ pub enum Search {
     Line(LinePlan),
     /// The writes of a field.
     Field(FieldPlan),
+    /// The turns of this many of the last hits in the run itself.
+    Latest(usize),
 }
 
 /// Which values are formatted.
@@ -176,7 +178,7 @@ pub struct Recording {
     pub ending: Result<Identity, String>,
     /// True if formatting a value has changed that value.
     pub is_disturbed: bool,
-    /// The plan's turns that have any hits.
+    /// The plan's turns that have any hits, in ascending order.
     pub traces: Vec<Trace>,
     /// The turns that the search has found, or the turn that hangs. The last one ran last.
     pub found: Vec<Turn>,
@@ -186,6 +188,8 @@ pub struct Recording {
     pub ran_in_copy: bool,
     /// The result of [`Search::Field`], for each type with such a field.
     pub fields: Vec<FieldWrites>,
+    /// The result of [`Search::Latest`], with one item for each hit. It has no first items.
+    pub latest: Ends<Turn>,
 }
 
 /// The first and the last items of a sequence.
@@ -335,6 +339,11 @@ impl<T> Ends<T> {
         if self.first.len() < kept {
             return self.first.push(item);
         }
+        self.push_last(item, kept);
+    }
+
+    /// Adds `item` to the last items, and keeps only `kept` of those.
+    pub fn push_last(&mut self, item: T, kept: usize) {
         self.last.push_back(item);
         if self.last.len() > kept {
             self.last.pop_front();

@@ -17,7 +17,7 @@
 //! | | `explain` | Explains deadlocks, timeouts, timers, traffic and panics |
 //! | | `overview` | Describes a run as a whole: its faults, its servers and its highlights |
 //! | Choice | `choice.rs` | Chooses what a report says, from the candidates that the analyses return |
-//! | | `turns.rs` | Chooses the code that `lab why --lines` lists for a report |
+//! | | `turns/` | Chooses the code that `lab why --lines` lists for a report |
 //! | Text | `story.rs`, `derived_fields.rs` | Hold the result for reports, and the model's answers for the page and for event files |
 //!
 //! Boundary: This crate selects and describes events. It does not decide whether a run is correct, and it does not

@@ -108,7 +108,7 @@ impl Output {
 
     /// Checks that each line fits into 120 columns.
     #[track_caller]
-    fn is_narrow(self) -> Self {
+    fn fits_width(self) -> Self {
         assert!(self.text.lines().all(|line| line.chars().count() <= 120), "a line is too wide");
         self
     }
@@ -134,9 +134,14 @@ impl Output {
 impl Lab {
     /// Runs `test` until it fails, and then runs the command on the report's `lines` line.
     fn list_failure(&self, test: &str) -> Output {
+        self.run(&self.lines_command(test))
+    }
+
+    /// Returns the command on the `lines` line of the first failure of `test`.
+    fn lines_command(&self, test: &str) -> String {
         let report = self.run(&format!("run {test} --seeds 20 --no-shrink --jobs 1")).text;
         let command = report.lines().find_map(|line| line.trim_start().strip_prefix("= lines: cargo lab "));
-        self.run(command.expect("the report has a `lines` line"))
+        command.expect("the report has a `lines` line").to_owned()
     }
 
     /// Runs the command with which `listing` ends.

@@ -93,6 +93,7 @@ fn each_submission_gets_the_correct_grade() {
     assert!((8.0..=15.0).contains(&points), "{points}");
     desk.check("panics", "graded", points, &[&repeats, "The worst run", r#"assert!(me.0 < 5, "too many: unsafe");"#]);
     assert!(desk.read("grades/students/panics/run.html").contains("a record"), "`log` works as it does at home");
+    assert!(!desk.read("grades/students/panics/run.html").contains("\"code_command\""), "feedback gets no probes");
     assert!(!desk.path("grades/students/right/run.html").exists());
     assert_eq!(fs::read_dir(desk.path("tmp")).unwrap().count(), 0, "the scratch folder is gone");
 }

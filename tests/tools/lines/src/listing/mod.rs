@@ -8,18 +8,20 @@
 //! | `sections.rs` | Fits the rows of a turn or an origin into their room |
 //! | `excerpts.rs` | Adds lines of other turns, if one turn is not enough |
 //! | `text.rs` | Formats them |
+//! | `outline.rs` | Gives the same choices and rows to the run page |
 
 mod decisive;
 mod excerpts;
 mod folding;
-mod rows;
+pub(crate) mod outline;
+pub(crate) mod rows;
 mod sections;
 mod text;
 mod tree;
 
 use std::collections::BTreeSet;
 
-use plumbing::listing_request::{Choice, Question, Relevance, Request};
+use plumbing::listing_request::{Choice, Question, Relevance, Request, Turn};
 use probed::protocol::Search;
 
 use self::decisive::{Candidate, Decision};
@@ -47,13 +49,20 @@ const VERBOSE_ORIGIN_ROWS: usize = 8;
 const CLIENTS_LINES_MAX: usize = 46;
 const UNMARKED_LINES_MAX: usize = 70;
 
-struct Lister<'l, 'r> {
+pub(crate) struct Lister<'l, 'r> {
     recorded: &'l Recorded<'r>,
     choice: &'l Choice,
     printer: Printer<'l, 'r>,
 }
 
-pub(crate) fn text(request: &Request, sources: &Sources, replays: &mut dyn Replay) -> Result<String, String> {
+/// Replays the run until `answer` has all turns that it asks for. It starts with the chosen turns and with `turns`.
+pub(crate) fn settle_with<T>(
+    request: &Request,
+    sources: &Sources,
+    replays: &mut dyn Replay,
+    mut turns: BTreeSet<Turn>,
+    answer: impl Fn(&Lister<'_, '_>) -> T,
+) -> Result<T, String> {
     let no_choice = Choice::default();
     let (choice, search) = match &request.question {
         Question::Failure(choice) | Question::Call(choice) => {
@@ -62,11 +71,15 @@ pub(crate) fn text(request: &Request, sources: &Sources, replays: &mut dyn Repla
         Question::At(order) => (&no_choice, Search::Hit(*order)),
         Question::Line(..) | Question::Field(..) => (&no_choice, Search::Nothing),
     };
-    let turns = choice.turns.iter().map(|chosen| chosen.moment.turn).collect();
+    turns.extend(choice.turns.iter().map(|chosen| chosen.moment.turn));
     let length = if request.is_verbose { Length::Whole } else { Length::Brief };
-    let text = settle((request, sources), replays, (turns, search), |recorded| {
-        Lister { recorded, choice, printer: Printer { recorded, length } }.text()
-    })?;
+    settle((request, sources), replays, (turns, search), |recorded| {
+        answer(&Lister { recorded, choice, printer: Printer { recorded, length } })
+    })
+}
+
+pub(crate) fn text(request: &Request, sources: &Sources, replays: &mut dyn Replay) -> Result<String, String> {
+    let text = settle_with(request, sources, replays, BTreeSet::new(), |lister| lister.text())?;
     match (text, &request.question) {
         (Some(text), _) => Ok(text),
         (None, Question::At(order)) => {

@@ -148,7 +148,7 @@ impl<'r> Section<'r> {
     }
 }
 
-fn nodes_of<'r>(steps: &Steps<'r>, end: Option<usize>) -> Vec<Node<'r>> {
+pub(super) fn nodes_of<'r>(steps: &Steps<'r>, end: Option<usize>) -> Vec<Node<'r>> {
     let hits = &steps.trace.hits;
     tree::of(
         steps.sources,

@@ -6,7 +6,9 @@
 //! | `slice.rs` | Follows them through a turn, to the values that come from outside it |
 //! | `wanted.rs` | Ranks those values |
 //! | `senders.rs` | Follows one of them through messages, channels and spawns, to the line that has built it |
+//! | `reads.rs` | Explains every value of a turn, for the run page |
 
+pub(crate) mod reads;
 mod senders;
 pub(crate) mod slice;
 pub(crate) mod steps;
@@ -15,12 +17,14 @@ pub(crate) mod wanted;
 use std::collections::BTreeSet;
 
 use plumbing::listing_request::Carrier;
+use probed::protocol::Point;
 
 use self::slice::{From, Slice, conditions_behind};
 use self::steps::{Spot, Steps};
 use self::wanted::Wanted;
 use crate::layout::seconds;
 use crate::recorded::Recorded;
+use crate::source::Sources;
 
 /// The most values that are said to come from one turn, and the most other lines that are said to write one.
 const CLAIMS_MAX: usize = 2;
@@ -151,8 +155,7 @@ impl<'r> Origin<'r> {
         let sources = self.steps.sources;
         let label = &wanted.label;
         if last != since && last.turn != reader.turn() {
-            let place = sources.place_of_write(last);
-            self.remarks.push(format!("{place} last wrote the same value to `{label}` at {}", seconds(last.at)));
+            self.remarks.push(rewriting(sources, label, last));
         } else if let Some(field) = wanted.field.as_deref().filter(|_| is_stall && self.claims.len() == 1) {
             let mut others = BTreeSet::from_iter(wanted::writers(sources, field).map(|(place, _)| place));
             others.remove(&sources.place_of_write(since));
@@ -162,6 +165,11 @@ impl<'r> Origin<'r> {
             }
         }
     }
+}
+
+/// Says that the write `last` has left the value called `label` as it was.
+fn rewriting(sources: &Sources, label: &str, last: Point) -> String {
+    format!("{} last wrote the same value to `{label}` at {}", sources.place_of_write(last), seconds(last.at))
 }
 
 /// Says how a value has come `from` elsewhere. The hit with the order `shown` follows.

@@ -63,6 +63,8 @@ fn entrance<'r>(recorded: &Recorded<'r>, from: &From) -> Option<(Steps<'r>, Spot
             Some((steps, spot))
         }
         From::Arrival(Source { moment, carrier }) => {
+            let moment =
+                if matches!(carrier, Carrier::Request(_)) { recorded.behind_sending(*moment) } else { *moment };
             let steps = Steps::new(recorded.sources, recorded.trace(moment.turn)?);
             let (statement, end) = steps.statement_before(moment.event)?;
             let has_returned = matches!(carrier, Carrier::Reply(_)) && steps.hits[end - 1].is_return;

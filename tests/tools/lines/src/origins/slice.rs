@@ -103,6 +103,11 @@ impl Slice {
         search.slice
     }
 
+    /// Follows the value at `spot` only as far as it is a copy of another.
+    pub(crate) fn of_copies<'r>(recorded: &Recorded<'r>, steps: &Steps<'r>, spot: Spot) -> Self {
+        Self::of(recorded, steps, &[(spot, DISTANCE_MAX + COPY - OPERAND)])
+    }
+
     /// Returns the dependencies, the nearest first. The results of helpers come last, because their callers show them too.
     pub(crate) fn nearest_lines(&self, steps: &Steps<'_>) -> Vec<Spot> {
         let is_echo = |spot: &Spot| steps.role(spot.hit) == Some(Role::Result) && !steps.is_near_top(spot.hit);

@@ -3,5 +3,6 @@
 mod folding;
 mod generated;
 mod origins;
+mod page;
 mod program;
 mod truth;

@@ -1,5 +1,5 @@
-// The view in the address, behind `#`: the chosen step or event, the chosen log entry, and each setting that is not the
-// usual one. Each new selection is a new entry in the browser's history. A run with named groups also has the open
+// The view in the address, behind `#`: the chosen step or event, the chosen row of code and log entry, and each unusual
+// setting. Each new selection is a new entry in the browser's history. A run with named groups also has the open
 // parties there, and the call that is followed. The player adds its settings, and `after`: how far it is on the way
 // from the chosen event to the next.
 
@@ -25,7 +25,8 @@ const readAddress = (run) => {
     view.open = partiesOf(run).filter(({ name, canClose }) => canClose && open.includes(name)).map(({ name }) => name);
     view.call = clientCallsOf(run).has(number("call")) ? number("call") : undefined;
   }
-  return { step: number("step") - 1, event: number("event"), entry: entryIndexOf(given.get("entry")), after, view, playback, namesOpen: given.has("open") };
+  const row = /^\d+$/.test(given.get("row")) ? number("row") : undefined;
+  return { step: number("step") - 1, event: number("event"), entry: entryIndexOf(given.get("entry")), row, after, view, playback, namesOpen: given.has("open") };
 };
 
 // WebKit throws after 100 changes of the address in 10 seconds. The latest address is then retried until it is accepted.
@@ -41,7 +42,10 @@ const setAddress = (address, isNew) => {
 };
 
 // The part of the address that names the selection.
-const selectionAddress = (chosen) => [chosen.step >= 0 ? `step=${chosen.step + 1}` : `event=${chosen.event}`, chosen.entry && `entry=${chosen.entry}`].filter(Boolean).join("&");
+const selectionAddress = (chosen) => {
+  const { step, event, row, entry } = chosen;
+  return [step >= 0 ? `step=${step + 1}` : `event=${event}`, row !== undefined && `row=${row}`, entry && `entry=${entry}`].filter(Boolean).join("&");
+};
 
 const addressOf = (chosen, view, { speed, nonstop }) => {
   const parts = [selectionAddress(chosen), view.zoom > 1 && `zoom=${view.zoom}`, ...SWITCHES.filter((name) => view[name])];

@@ -254,7 +254,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       notes: (add, note) => add(diamond(columnX(note.column) - 14, axis.heightOf(note.event))),
       marks: (add, mark) => drawMark(add, columnX(mark.column), Math.min(mark.isWide ? Infinity : widthOf(mark.column), width - leftOf(mark.column) - 6), mark, chosen),
     };
-    const now = `${width} ${chosen.event} ${chosen.step}`;
+    const now = `${width} ${chosen.event} ${chosen.step} ${chosen.rowNode}`;
     const isNew = now !== last;
     last = now;
     let isChanged = isNew;
@@ -311,6 +311,9 @@ const pictureOf = (run, drawn, axis, colour) => {
       add("text", { class: "quiet", x: GUTTER + 8, y: axis.heightOf(whole) - 7 }, "messages and most changes are omitted above this line");
     }
     if (cursor) add("path", { class: "cursor", d: `M${GUTTER - 9} ${axis.heightOf(cursor) - 5}l7 5l-7 5Z` });
+    // A selected turn may have no event of its own, so its server is marked too.
+    const turnColumn = chosen.rowNode === undefined ? undefined : drawn.columnOf(chosen.rowNode);
+    if (cursor && turnColumn !== undefined) add("rect", { class: "turn", x: columnX(turnColumn) - 14, y: axis.heightOf(cursor) - 14, width: 28, height: 28, rx: 6 });
     if (sinceEvent) add("path", { class: "lasts", d: `M2 ${axis.heightOf(sinceEvent)}V${axis.end}` });
     if (run.header.verdict === "fail" && run.events.length > 0) add("path", { class: "end", d: `M0 ${axis.end}H${width}` });
     const parting = run.eventOf(run.header.story.neighbour?.event);

@@ -72,16 +72,24 @@ const sourceSection = (subject) => {
     .flatMap((excerpt) => [html("h3", "", excerpt.place), excerptElement(excerpt)]);
 };
 
+/**
+ * A command with a button that copies it.
+ * @type {(id: string, text: string) => HTMLElement}
+ */
+const commandElement = (id, text) => {
+  const command = Object.assign(html("code"), { id });
+  // A line does not end within an option.
+  command.append(...text.split(/ (?=--)/).flatMap((part) => [" ", html("span", "", part)]).slice(1));
+  const copy = Object.assign(html("button", "", "Copy"), { id: `copy-${id}` });
+  copy.addEventListener("click", () => copyText(command, text, copy));
+  return htmlWith("p", "again", command, copy);
+};
+
 /** @type {Section} */
 const recordSection = ({ run, chosen, event }) => {
   const fields = htmlWith("details", "", html("summary", "", `The fields of event ${event.number}`), pairList([["kind", event.kind], ...fieldsOf(event)]));
   if (!run.header.rerun) return [fields];
   const moment = chosen.step >= 0 ? `line:${chosen.step + 1}` : `${(event.at / 1e6).toFixed(6)}s`;
-  const command = Object.assign(html("code"), { id: "debug" });
-  // A line does not end within an option.
-  const parts = `${run.header.rerun.replace("lab replay", "lab debug")} --at ${moment}`.split(/ (?=--)/);
-  command.append(...parts.flatMap((part) => [" ", html("span", "", part)]).slice(1));
-  const copy = Object.assign(html("button", "", "Copy"), { id: "copy-debug" });
-  copy.addEventListener("click", () => copyText(command, command.textContent, copy));
-  return [html("h3", "", "Stop here in a debugger"), htmlWith("p", "again", command, copy), fields];
+  const command = `${run.header.rerun.replace("lab replay", "lab debug")} --at ${moment}`;
+  return [html("h3", "", "Stop here in a debugger"), commandElement("debug", command), fields];
 };

@@ -3,25 +3,30 @@
 // returns its elements, or none if it has nothing to say about the selection.
 
 /**
- * @typedef {{ event?: number, entry?: number }} Target The parts of the selection that a link changes.
+ * @typedef {{ event?: number, entry?: number, row?: number }} Target The parts of the selection that a link changes.
  *
  * @typedef {object} Subject What a section may use.
  * @property {PageRun} run
+ * @property {Code} [code]
  * @property {Chosen} chosen
  * @property {RunEvent} event The selected event.
  * @property {ClusterView} state The servers after that event.
  * @property {any} drawn What the diagram shows.
  * @property {ServerGroup[]} groups The groups whose logs are shown.
  * @property {(target: Target, ...content: (Node | string)[]) => HTMLElement} link
+ * @property {(target: Target) => void} select
  *
  * @typedef {(subject: Subject) => (Node | string | false | undefined)[]} Section
  */
 
-/** @type {() => Record<string, Section>} The sections by their CSS classes, from top to bottom. */
-const inspectorSections = () => ({
-  entry: entrySection,
+/** @type {() => Record<string, Section>} */
+const codeSections = () => ({ turn: turnSection, origins: originsSection, turns: otherTurnsSection });
+
+/** @type {() => Record<string, Section>} */
+const eventSections = () => ({
   heading: headingSection,
   message: messageSection,
+  ...codeSections(),
   causes: causesSection,
   effects: effectsSection,
   source: sourceSection,
@@ -29,8 +34,21 @@ const inspectorSections = () => ({
   stages: stagesSection,
   folded: foldedSection,
   state: stateSection,
+  "add-code": addCodeSection,
   record: recordSection,
 });
+
+/**
+ * The sections by their CSS classes, from top to bottom. A selected row of code comes before its event, which is left
+ * out if it belongs to another turn.
+ * @type {(subject: Subject) => Record<string, Section>}
+ */
+const inspectorSections = ({ code, chosen, event }) => {
+  const row = code?.rows[chosen.row ?? -1];
+  if (!row) return { entry: entrySection, ...eventSections() };
+  const isOwn = code?.rowAt(event)?.turn === row.turn;
+  return { entry: entrySection, ...codeSections(), ...(isOwn && eventSections()) };
+};
 
 /** @type {(name: string, className: string, ...content: (Node | string | false | undefined)[]) => HTMLElement} */
 const htmlWith = (name, className, ...content) => {
@@ -63,6 +81,8 @@ const eventList = ({ run, event: selected, link }, lines) => htmlWith("ol", "", 
 const inspectorOf = (run, page) => {
   const panel = elementOf("inspector");
   let shown = "";
+  /** @type {CodeTurn | undefined} */
+  let shownTurn;
 
   /** @type {Subject["link"]} */
   const link = (target, ...content) => {
@@ -78,19 +98,25 @@ const inspectorOf = (run, page) => {
   };
 
   return {
-    /** @type {(given: Omit<Subject, "run" | "link">) => void} */
+    /** @type {(given: Omit<Subject, "run" | "link" | "select">) => void} */
     show: (given) => {
       const focused = panel.contains(document.activeElement) ? document.activeElement : null;
       const { scrollTop } = panel;
-      panel.replaceChildren(...Object.entries(inspectorSections()).flatMap(([name, section]) => {
-        const element = htmlWith("section", `of-${name}`, ...section({ ...given, run, link }));
+      const codeScrollTop = document.getElementById("code-rows")?.scrollTop;
+      const subject = { ...given, run, link, select: page.select };
+      panel.replaceChildren(...Object.entries(inspectorSections(subject)).flatMap(([name, section]) => {
+        const element = htmlWith("section", `of-${name}`, ...section(subject));
         return element.hasChildNodes() ? [element] : [];
       }));
       const selection = selectionAddress(given.chosen);
       panel.scrollTop = selection === shown ? scrollTop : 0;
       shown = selection;
+      const box = document.getElementById("code-rows");
+      const turn = selectedRow(subject)?.turn;
+      if (box) scrollToRow(box, turn === shownTurn ? codeScrollTop : undefined);
+      shownTurn = turn;
       // A link that had the focus is gone now, and the keyboard must not lose its place.
-      if (focused) (document.getElementById(focused.id) ?? panel).focus({ preventScroll: true });
+      if (focused) (document.getElementById(given.chosen.row === undefined ? focused.id : "code-rows") ?? panel).focus({ preventScroll: true });
     },
     /** While the player runs, nothing is selected. */
     clear: () => panel.replaceChildren(html("p", "values", "Pause to inspect a moment, or click a message.")),

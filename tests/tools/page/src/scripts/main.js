@@ -3,6 +3,8 @@
 
 const start = () => {
   const run = readRun(JSON.parse(document.getElementById("run").textContent));
+  const code = readCode(run, JSON.parse(document.getElementById("code").textContent));
+  document.body.classList.toggle("traced", Boolean(code));
   const scroll = document.getElementById("scroll");
   const { steps } = run.header.story;
   const stateAt = foldRun(run);
@@ -86,18 +88,19 @@ const start = () => {
   };
 
   const choose = {
-    event: (number, step = steps.findIndex((other) => other.event === number), mayOpen = true, after = undefined) => {
+    event: (number, step = steps.findIndex((other) => other.event === number), mayOpen = true, after = undefined, row = undefined) => {
       const event = run.eventOf(number);
       if (!event) return;
       player.cancel();
       if (mayOpen && drawn.columns) reveal(event, step >= 0);
-      Object.assign(chosen, { event: number, step, after });
+      Object.assign(chosen, { event: number, step, after, row });
       const state = view.play && after !== undefined ? stateAt(run.placeOf(number)) : stateAfter(number);
-      inspector.show({ chosen, event, state, drawn, groups: logs.groups() });
+      inspector.show({ code, chosen, event, state, drawn, groups: logs.groups() });
       show(number);
       showStory(chosen);
       showCall(drawn.followed);
-      const column = drawn.columnOf(serverOf(event, run.columns) ?? event.node ?? undefined);
+      chosen.rowNode = code?.rows[row]?.turn.node ?? undefined;
+      const column = drawn.columnOf(chosen.rowNode ?? serverOf(event, run.columns) ?? event.node ?? undefined);
       if (mayOpen && column !== undefined) scrollSideways(column, column);
       const y = axis.heightOf(event);
       if (y < scroll.scrollTop + 60 || y > scroll.scrollTop + scroll.clientHeight - 60) scroll.scrollTop = y - scroll.clientHeight * 0.7;
@@ -116,17 +119,22 @@ const start = () => {
     among: (events, by) => choose.event((by > 0 ? events.find(({ number }) => number > chosen.event) : events.findLast(({ number }) => number < chosen.event))?.number),
   };
   showLabLook(run);
-  const showStory = storyOf(run, choose);
+  const showStory = storyOf(run, choose, code);
   const showEvents = eventsOf(run, choose);
   const showWhatIf = whatIfOf(run);
   const showCall = callPanelOf(run, (call) => follow(call));
-  const chooseAgain = () => choose.event(chosen.event, chosen.step, false, chosen.after);
+  const chooseAgain = () => choose.event(chosen.event, chosen.step, false, chosen.after, chosen.row);
   // The selection that a link of the inspector leads to. A link changes only the parts that its target names.
-  const withTarget = (target) => ({ ...chosen, ...("event" in target && { step: steps.findIndex(({ event }) => event === target.event), after: undefined }), ...target });
+  // A row brings its own event along.
+  const withTarget = (given) => {
+    const target = "row" in given ? { event: eventOfRow(run, code.rows[given.row])?.number, ...given } : given;
+    const step = steps.findIndex(({ event }) => event === target.event);
+    return { ...chosen, ...("event" in target && { step, after: undefined, row: undefined }), ...target };
+  };
   const select = (target) => {
     player.pause();
     Object.assign(chosen, withTarget(target));
-    choose.event(chosen.event, chosen.step, "event" in target, chosen.after);
+    choose.event(chosen.event, chosen.step, "event" in target || "row" in target, chosen.after, chosen.row);
   };
   const inspector = inspectorOf(run, { select, addressOf: (target) => addressOf(withTarget(target), view, playback) });
   const logs = logPanelOf(run, (entry) => select({ entry }));
@@ -139,7 +147,7 @@ const start = () => {
   document.getElementById("play").hidden = !canPlay(run);
   const switchView = () => {
     layOut({ ...view, play: !view.play });
-    choose.event(chosen.event, chosen.step, chosen.step >= 0, chosen.after);
+    choose.event(chosen.event, chosen.step, chosen.step >= 0, chosen.after, chosen.row);
     document.getElementById(view.play ? "go" : "scroll").focus();
   };
 
@@ -200,6 +208,7 @@ const start = () => {
       document.getElementById("entry").focus();
       document.getElementById("entry").select();
     },
+    ...(code && { x: () => (document.getElementById("code-rows") ?? document.getElementById("inspector")).focus() }),
     Escape: () => {
       document.getElementById(view.play ? "go" : "scroll").focus();
       if (chosen.entry) select({ entry: undefined });
@@ -213,6 +222,7 @@ const start = () => {
     keys[key]();
   };
 
+  const selectRow = (row, event) => select({ row, ...(run.eventOf(event) && { event }) });
   const fromAddress = () => {
     const given = readAddress(run);
     isDeliberate = false;
@@ -220,9 +230,11 @@ const start = () => {
     Object.assign(playback, given.playback);
     layOut(given.view);
     revealed = undefined;
-    if (steps[given.step]) choose.step(given.step, !given.namesOpen);
+    if (code?.rows[given.row]) selectRow(given.row, steps[given.step]?.event ?? given.event);
+    else if (steps[given.step]) choose.step(given.step, !given.namesOpen);
     else if (run.eventOf(given.event)) choose.event(given.event, given.after === undefined ? undefined : -1, !given.namesOpen, given.after);
     else if (drawn.followed) follow(drawn.followed);
+    else if (code?.start) selectRow(code.start.number, steps.findLast(({ event }) => code.rowAt({ number: event })?.turn === code.start.turn)?.event);
     else {
       // A damaged file may lack the events of the last steps.
       const step = run.header.verdict === "fail" ? steps.length - 1 : 0;
@@ -278,7 +290,7 @@ const start = () => {
   addEventListener("keydown", (event) => {
     // A field or a panel that has the focus keeps the keys that move or scroll it, and the space bar still presses a button.
     if (event.target.matches("input, select, [tabindex='0']:not(#scroll, button), #inspector *") && /^(Arrow|Page|Home|End)/.test(event.key)) return;
-    if (event.target.id === "entry" && event.key !== "Escape") return;
+    if (event.target.matches("#entry, #turn-time, #turn-server") && event.key !== "Escape") return;
     if (event.key === " " && event.target.closest("button, select, summary, #stopping")) return;
     const ofPlayer = view.play && player.keys[event.key];
     // Many keyboards need AltGr or Option for a bracket.

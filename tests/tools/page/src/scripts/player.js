@@ -8,6 +8,8 @@
  * @property {number} step The index of a line of the story, or -1.
  * @property {number} [after] The share of the way to the next event.
  * @property {number} [entry] A log index. It stays selected while the event changes.
+ * @property {number} [row] A row of the code. The event is then the one at which the diagram stands.
+ * @property {number} [rowNode] The node that runs that row.
  *
  * @typedef {{ speed: number, nonstop: boolean }} Playback
  */

@@ -11,7 +11,7 @@ const copyText = async (element, text, button) => {
   }, 1500);
 };
 
-const storyOf = (run, choose) => {
+const storyOf = (run, choose, code) => {
   const { header } = run;
   const { story } = header;
   const put = (id, text) => {
@@ -27,7 +27,7 @@ const storyOf = (run, choose) => {
   put("headline", story.headline);
   document.getElementById("headline").classList.toggle("long", story.headline.length > 60);
   put("figures", [header.rpcs !== undefined && `${header.rpcs} ${header.rpcs === 1 ? "RPC" : "RPCs"}`, header.scheduler && `scheduler: ${header.scheduler}`].filter(Boolean).join(", "));
-  const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `Before ${momentOf(run, header.whole_from_us)} s, this long run shows only ${document.body.classList.contains("no-raft") ? "the lab's own events" : "elections"} and faults${run.hasNamedGroups ? " inside the groups" : ""}`, header.ends_at && `the file is unreadable starting at ${header.ends_at}`];
+  const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `Before ${momentOf(run, header.whole_from_us)} s, this long run shows only ${document.body.classList.contains("no-raft") ? "the lab's own events" : "elections"} and faults${run.hasNamedGroups ? " inside the groups" : ""}`, header.ends_at && `the file is unreadable starting at ${header.ends_at}`, code?.omission?.sentence];
   put("banner", missing.filter(Boolean).join("; "));
   // A line does not end within an option.
   document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/ (?=--)/).flatMap((part) => [html("span", "", part), " "]));

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use grading::suites::{LabTest, Registry};
@@ -11,11 +12,13 @@ use labsim::record::Record;
 use plumbing::build_output::build_options;
 use plumbing::cargo::{self, Program};
 use plumbing::listing_request::{self as request, Choice, Identity, Repetition, Request, Turn};
+use plumbing::output_file::OutputFile;
 use story::Turns;
 
 use super::run_selector::{RunSelector, SelectedRun};
-use super::{registry_with, workspace};
+use super::{outputs, registry_with, workspace};
 use crate::debug::moments::{self, Visit};
+use crate::report::write_run_page;
 use crate::run::own_test::OwnTest;
 use crate::run::paths::lab_folder;
 use crate::run::printed_lines::with_printed_lines;
@@ -32,11 +35,18 @@ pub(super) enum Question {
     Field { name: String, server: Option<String> },
 }
 
+/// The options that ask for the run page with its code.
+pub(super) struct PageOptions {
+    pub(super) html: Option<PathBuf>,
+    pub(super) open: bool,
+}
+
 pub(super) fn list(
     registry: &Registry,
     selector: &RunSelector,
     question: Question,
     is_verbose: bool,
+    page: Option<PageOptions>,
 ) -> Result<ExitCode, String> {
     let root = workspace()?;
     if submission::is_graded() {
@@ -46,6 +56,10 @@ pub(super) fn list(
         return Err(format!("{} is missing; restore it with `lab starter . --update`", Program::LINES.folder));
     }
     let selected = selector.choose(registry)?;
+    // The name differs from that of the ordinary page, which the next failure replaces.
+    let name = format!("{}-code", selected.page_name());
+    let is_opened = page.as_ref().is_some_and(|page| page.open);
+    let page = outputs::page(page.and_then(|page| page.html), is_opened, &name, &[Path::new(&selector.what)])?;
     let tried = selected.try_out();
     let prints = tried.as_ref().is_some_and(|tried| !tried.run.output.is_empty());
     let (report, record, visits) = match tried.filter(|tried| !tried.run.can_be_recorded() || tried.run.loops_forever())
@@ -70,8 +84,14 @@ pub(super) fn list(
         selection: test.selection.to_vec(),
         arguments: test.prefix(),
     });
+    let page = page.map(|file| page_without_code(&file, is_opened, &report, &record, &turn_of)).transpose()?;
     hand_over(&Request {
-        question: resolved(question, &report, &record, &turns)?,
+        question: match question {
+            // The page of a run that passes has code too, but no decisive turn.
+            Question::Failure if page.is_some() && report.run.finding().is_none() => request::Question::default(),
+            _ => resolved(question, &report, &record, &turns)?,
+        },
+        page,
         inputs: turns.inputs(),
         folder: root.join(lab_folder()).join("lines"),
         root,
@@ -88,6 +108,28 @@ pub(super) fn list(
         nodes: record.nodes.clone(),
         exit_code: report.run.kind().map_or(0, |kind| kind.exit_code()),
         is_verbose,
+    })
+}
+
+/// Returns the page that the package `lines` completes and writes to `file`.
+fn page_without_code(
+    file: &OutputFile,
+    is_opened: bool,
+    report: &Report,
+    record: &Record,
+    turn_of: &dyn Fn(u64) -> Option<Turn>,
+) -> Result<request::Page, String> {
+    if report.run.loops_forever() {
+        return Err("this run never ends, so it has no page; omit --html and --open".to_owned());
+    }
+    let mut html = Vec::new();
+    write_run_page(report, record, &mut html).map_err(|error| format!("cannot write the page: {error}"))?;
+    let events = record.events.iter().map(|event| event.number);
+    Ok(request::Page {
+        html: String::from_utf8_lossy(&html).into_owned(),
+        path: file.path().to_owned(),
+        is_opened,
+        moments: events.filter_map(|event| Some(request::Moment { turn: turn_of(event)?, event })).collect(),
     })
 }
 

@@ -15,7 +15,7 @@ use plumbing::output_file::OutputFile;
 
 use super::event_log::{Log, LogOptions};
 use super::field::{self, Field};
-use super::lines::{self, Question};
+use super::lines::{self, PageOptions, Question};
 use super::outputs::{EVENTS, is_stdout_taken, page, show};
 use super::run_selector::RunSelector;
 use super::{exit_code, print};
@@ -63,6 +63,12 @@ pub(super) struct Why {
     /// In a listing of your code, also show what would be folded
     #[arg(short, long)]
     verbose: bool,
+    /// With --lines or --at, write the run page with the code that ran to this file. Use - for standard output
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["line", "entry", "field"])]
+    html: Option<PathBuf>,
+    /// With --lines or --at, open the run page with the code that ran. It is saved in target/lab unless you pass --html
+    #[arg(long, conflicts_with_all = ["line", "entry", "field"])]
+    open: bool,
     /// The number of the RPC to explain, as `replay --log calls` lists it
     #[arg(long, value_name = "NUMBER", conflicts_with_all = ["server", "field", "entry"], allow_negative_numbers = true)]
     call: Option<u64>,
@@ -141,7 +147,11 @@ impl Replay {
 
 impl Why {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
-        let list = |question| lines::list(registry, &self.run, question, self.verbose);
+        let page = (self.html.is_some() || self.open).then(|| PageOptions { html: self.html.clone(), open: self.open });
+        if page.is_some() && !self.lines && self.at.is_none() {
+            return Err("--html and --open show a listing on the run page; add --lines".to_owned());
+        }
+        let list = |question| lines::list(registry, &self.run, question, self.verbose, page);
         let server = self.server.clone();
         if let Some(place) = self.line.clone() {
             return list(Question::Line { place, server });
@@ -195,6 +205,7 @@ impl Why {
                 &self.run,
                 Question::Field { name, server: self.server.clone() },
                 self.verbose,
+                None,
             );
         };
         print(&changes);

@@ -128,7 +128,7 @@ mod tests {
         let mut page = Vec::new();
         write_history("a.edn", &history, &judgement.verdict, &mut page).expect("memory takes it");
         let page = String::from_utf8(page).expect("it is text");
-        assert_eq!(page.matches("</script>").count(), 3, "a value stays text");
+        assert_eq!(page.matches("</script>").count(), page.matches("<script").count(), "a value stays text");
         for part in ["client 2 calls Read()", "it returns 1", "\"order\":[1,2,null]", "\"clock\":\"line\""] {
             assert!(page.contains(part), "{part}");
         }

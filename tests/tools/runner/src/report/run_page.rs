@@ -19,7 +19,7 @@ use super::scenario::WhatIf;
 use super::source_excerpt::Excerpt;
 use crate::run::paths::page_of;
 use crate::run::sources::{digest, root};
-use crate::run::{Report, ScenarioFile, strictness};
+use crate::run::{Report, ScenarioFile, own_test, strictness, submission};
 use crate::units::micros;
 
 /// The maximum number of source lines that the page shows on each side of a marked line.
@@ -54,6 +54,9 @@ struct RunHeader {
     /// The verbose report of a failed run. Only an HTML page has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     report: Option<String>,
+    /// The command that opens the page with its code. Only an HTML page has it, and not one that the grader writes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    code_command: Option<String>,
 }
 
 /// Writes a recorded run as JSON lines: one for the header, and one for each event.
@@ -74,6 +77,10 @@ pub fn write_run_page(report: &Report, record: &Record, to: &mut dyn Write) -> i
         header.finding.place.clone_from(&origin.place);
     }
     header.report = report_for_page(report);
+    let case = report.run.job.case;
+    let is_known = case.file.is_some() || own_test::is_known_to_lab(case.test);
+    let can_be_listed = is_known && report.run.can_be_recorded() && !submission::is_graded();
+    header.code_command = can_be_listed.then(|| format!("cargo lab why {} --lines --open", report.command_arguments()));
     let excerpt_at = |place: &String| match report.marked_statement().filter(|statement| statement.place == *place) {
         Some(statement) => Excerpt::of_statement(statement),
         None => Excerpt::at(place),
@@ -164,5 +171,6 @@ fn header(report: &Report, record: &Record) -> RunHeader {
         what_if: WhatIf::of(report),
         excerpts: Vec::new(),
         report: None,
+        code_command: None,
     }
 }

@@ -6,6 +6,7 @@ use std::iter::successors;
 
 use labsim::record::{Event, Record};
 
+use super::decode::{TypedEvent, What};
 use super::descriptions::line;
 use super::node_of;
 use grading::check::{Finding, Kind, Rule};
@@ -46,9 +47,13 @@ impl ViewField {
         let mut lines = Vec::new();
         let own = record.events.iter().filter(|event| node.is_none() || node_of(event) == node);
         for event in own.filter(|event| self.0.contains(&event.kind) || event.kind == "boot") {
-            let indexes = event.number_of("commit").zip(event.number_of("applied")).filter(|_| event.kind == "boot");
-            let indexes = indexes.map(|(commit, applied)| format!("; commit index {commit}, applied index {applied}"));
-            lines.push(line(record, event) + &indexes.unwrap_or_default());
+            let indexes = match TypedEvent::decode(event).what {
+                What::Boot(whole) => {
+                    format!("; commit index {}, applied index {}", whole.state.commit, whole.state.applied)
+                }
+                _ => String::new(),
+            };
+            lines.push(line(record, event) + &indexes);
             lines
                 .extend(origin(record, event).map(|cause| format!("    because {}", line(record, cause).trim_start())));
         }

@@ -4,7 +4,17 @@ use super::{Lab, Output, with_scratch_copy};
 
 /// Builds a solution with `changes`, and passes it to `check`.
 fn with_bug(solution: &str, changes: &[[&str; 3]], check: impl FnOnce(&Lab) -> Output + Send, snapshot: &str) {
-    with_scratch_copy(|copy| check(&Lab::of(copy, solution, changes)).is_narrow().matches_snapshot(snapshot));
+    with_scratch_copy(|copy| check(&Lab::of(copy, solution, changes)).fits_width().matches_snapshot(snapshot));
+}
+
+impl Lab {
+    /// Writes the page with code for the listing `command`. `.ci/browser planted` follows its links.
+    fn write_page(&self, command: &str, name: &str) {
+        let page = crate::root().join(format!("target/pages/planted/{name}.html"));
+        std::fs::create_dir_all(page.parent().unwrap()).unwrap();
+        let _ = std::fs::remove_file(&page);
+        Output::of(self.command(command).arg("--html").arg(&page)).has(&["the run page with this code"]);
+    }
 }
 
 #[test]
@@ -14,7 +24,11 @@ fn a_commit_index_that_a_restart_leaves_at_zero_is_followed_to_the_constructor()
     with_bug(
         "raft",
         &changes,
-        |lab| lab.list_failure("snapshot_install_crash_2d").has(&["commit_index: 0,"]),
+        |lab| {
+            let command = lab.lines_command("snapshot_install_crash_2d");
+            lab.write_page(&command, "commit-not-restored");
+            lab.run(&command).has(&["commit_index: 0,"])
+        },
         "commit-not-restored",
     );
 }
@@ -43,7 +57,9 @@ fn a_flag_that_one_path_never_clears_is_followed_from_the_last_turn_of_the_sende
         ],
     ];
     let check = |lab: &Lab| {
-        let listing = lab.list_failure("fail_agree_2b --strict").has(&["in its last turn"]).has(&["!busy: no"]);
+        let command = lab.lines_command("fail_agree_2b --strict");
+        lab.write_page(&command, "flag-not-cleared");
+        let listing = lab.run(&command).has(&["in its last turn"]).has(&["!busy: no"]);
         listing.has(&["self.peers[peer].busy = true;", "false -> true"])
     };
     with_bug("raft", &changes, check, "flag-not-cleared");
@@ -58,7 +74,9 @@ fn a_match_index_is_followed_to_the_reply_to_an_old_snapshot() {
         let scenario = lab.folder.join("target/late-snapshot.scenario");
         std::fs::create_dir_all(scenario.parent().unwrap()).unwrap();
         std::fs::write(scenario, include_str!("../scenarios/late-snapshot.scenario")).unwrap();
-        let listing = lab.run("why target/late-snapshot.scenario --seed 7 --lines").has(&["reply to InstallSnapshot"]);
+        let command = "why target/late-snapshot.scenario --seed 7 --lines";
+        lab.write_page(command, "old-snapshot-reply");
+        let listing = lab.run(command).has(&["reply to InstallSnapshot"]);
         listing.has(&["peer.matched = peer.matched.max(index);", "matched: 0 -> "])
     };
     with_bug("raft", &changes, check, "old-snapshot-reply");
