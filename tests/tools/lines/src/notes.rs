@@ -96,7 +96,7 @@ impl Notes {
             Kind::Values { role: Role::Inputs | Role::Parameters, .. } if self.has_begun => {}
             Kind::Values { role, values } => {
                 let is_shown = |(named, _): &(&Named, &Value)| {
-                    let is_here = !matches!(role, Role::Literal { .. }) || named.line == line && line.is_some();
+                    let is_here = !matches!(role, Role::Literal) || named.line == line && line.is_some();
                     named.showing != Showing::Never && named.place.part == Part::Whole && is_here
                 };
                 for (named, value) in values.iter().zip(&hit.values).filter(is_shown) {

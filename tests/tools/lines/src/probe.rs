@@ -105,10 +105,8 @@ pub(crate) enum Role {
     State,
     /// The place that a call or a loop may change.
     Changed(Change),
-    /// The fields of a struct literal, which `has_rest` if it ends with `..`.
-    Literal {
-        has_rest: bool,
-    },
+    /// The fields of a struct literal.
+    Literal,
     /// An index that is more than arithmetic.
     Index,
     Result,
@@ -131,9 +129,7 @@ impl Probe {
             Role::Parameters | Role::Locals => Meaning::Binds,
             Role::Variable | Role::State => Meaning::Assigns(places),
             Role::Changed(change) => Meaning::MayChange(places, change),
-            Role::Literal { has_rest } => {
-                Meaning::Builds { fields: values.iter().map(|value| value.label.clone()).collect(), has_rest }
-            }
+            Role::Literal => Meaning::Builds(values.iter().map(|value| value.label.clone()).collect()),
             Role::Index | Role::Result => Meaning::Other,
         }
     }

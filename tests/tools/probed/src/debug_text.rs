@@ -213,11 +213,34 @@ fn counted(text: &str) -> Option<String> {
 fn shorter_string(text: &str) -> Option<String> {
     text.chars().nth(STRING_CHARS_MAX + 2)?;
     let Some(inside) = text.strip_prefix('"') else { return counted_bytes(text) };
-    let letters = Vec::from_iter(inside.strip_suffix('"')?.chars());
-    let kept = STRING_CHARS_MAX / 2 - 1;
-    let ends = [&letters[..kept], &letters[letters.len() - kept..]];
-    let [start, end] = ends.map(|end| String::from_iter(end.iter().filter(|letter| !"\"\\".contains(**letter))));
+    let inside = inside.strip_suffix('"')?;
+    let letters = letters(inside);
+    let bytes_kept = |letters: &mut dyn Iterator<Item = &&str>| {
+        let mut chars = 0;
+        let fits = |letter: &&&str| {
+            chars += letter.chars().count();
+            chars < STRING_CHARS_MAX / 2
+        };
+        letters.take_while(fits).map(|letter| letter.len()).sum::<usize>()
+    };
+    let start = &inside[..bytes_kept(&mut letters.iter())];
+    let end = &inside[inside.len() - bytes_kept(&mut letters.iter().rev())..];
     Some(format!("\"{start}{CUT}{end}\""))
+}
+
+/// Splits the inside of a string literal into its characters and escapes.
+fn letters(mut text: &str) -> Vec<&str> {
+    let mut letters = Vec::new();
+    while !text.is_empty() {
+        let end = match text.starts_with("\\u{") {
+            true => text.find('}').map(|brace| brace + 1),
+            false => text.char_indices().nth(1 + usize::from(text.starts_with('\\'))).map(|(end, _)| end),
+        };
+        let letter;
+        (letter, text) = text.split_at(end.unwrap_or(text.len()));
+        letters.push(letter);
+    }
+    letters
 }
 
 fn without_name(text: &str) -> Option<String> {
@@ -247,6 +270,12 @@ mod tests {
 
     const ARGS: &str =
         r#"Args { prev: Id { term: 1, index: 7 }, key: "a, \"}", terms: [10, 20, 30, 40, 50, 60], term: 2 }"#;
+
+    #[test]
+    fn a_shortened_string_keeps_its_escapes_whole() {
+        let text = format!("{:?}", "{\"a\":\n1,\u{7f} and a long middle \u{7f}\"b\"}");
+        assert_eq!(shortened(&text, 30), r#""{\"a\":\n1,..\"b\"}""#);
+    }
 
     #[test]
     fn a_field_is_found_in_its_own_struct_only() {

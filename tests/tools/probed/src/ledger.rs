@@ -206,13 +206,12 @@ impl Ledger {
     }
 
     /// Notes a struct literal of the type `owner`. It `stays` if it is assigned, so that its address is known.
-    pub(crate) fn add_literal(&mut self, life: Life, owner: &Type, order: u64, has_rest: bool, stays: bool) {
+    pub(crate) fn add_literal(&mut self, life: Life, owner: &Type, order: u64, stays: bool) {
         let objects = self.objects(life);
         if !stays {
             objects.displaced.insert(owner.path, order);
         }
-        let has_other_source =
-            owner.derives("Deserialize") || owner.derives("Decode") || owner.derives("Default") && !has_rest;
+        let has_other_source = ["Deserialize", "Decode", "Default"].iter().any(|name| owner.derives(name));
         let is_named = owner.definition.is_some() && !has_other_source && !stays;
         objects.literals.entry(owner.path).and_modify(|it| *it = None).or_insert_with(|| is_named.then(BTreeMap::new));
     }

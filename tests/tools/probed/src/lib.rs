@@ -1,5 +1,5 @@
 //! Listens to the probes in a copy of a student's code, while one run is repeated. The package `lines` builds that copy,
-//! writes a [`Plan`](protocol::Plan), and reads the [`Recording`](protocol::Recording).
+//! writes a [`Plan`], and reads the [`Recording`].
 //!
 //! | Module | Purpose |
 //! |---|---|

@@ -48,9 +48,8 @@ pub enum Meaning {
     Assigns(Vec<Place>),
     /// A call or a loop may have changed the last place.
     MayChange(Vec<Place>, Change),
-    /// A struct literal has set these fields. `has_rest` is true if it ends with `..`.
-    #[allow(missing_docs)]
-    Builds { fields: Vec<String>, has_rest: bool },
+    /// A struct literal has set these fields.
+    Builds(Vec<String>),
 }
 
 /// A variable, a field or an element.

@@ -195,6 +195,7 @@ fn a_repeated_install_is_listed_although_provided_code_holds_the_lock() {
         let lab = Lab::of(copy, "shards", &[["shard.rs", "if number > self.number {", "if number >= self.number {"]]);
         let listing = lab.list_failure("join_leave_basic_4a").has(&["if number >= self.number", ": yes"]);
         listing.lacks("replica/").matches_snapshot("repeated-install");
+        lab.run("why join_leave_basic_4a --seed 0 --lines --verbose").has(&["3 >= 3: yes"]);
     });
 }
 
@@ -212,7 +213,7 @@ fn the_start_from_a_copy_of_a_disk_is_listed() {
             ]],
         );
         let listing = lab.list_failure("2c").has(&["A copy of S", "from a copy of its disk"]);
-        listing.has(&["(saved, None);", "voted_for = None"]).matches_snapshot("lost-vote");
+        listing.has(&["(saved, None);"]).has(&["entries = []; voted_for = None"]).matches_snapshot("lost-vote");
         let restore = lab.place("raft/src/state.rs", "decode(&saved)");
         lab.run(&format!("why persist1_2c --seed 0 --line {restore}"))
             .has(&["It ran in a server that the test started"]);

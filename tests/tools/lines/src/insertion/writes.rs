@@ -94,7 +94,7 @@ impl Inserter<'_> {
             return visit::visit_expr_struct(self, literal);
         }
         let reading = self.literal_fields(literal, "__value", Part::Whole);
-        let role = Role::Literal { has_rest: literal.rest.is_some() };
+        let role = Role::Literal;
         self.with_report(&self.code_of(literal), role, reading, |this| visit::visit_expr_struct(this, literal));
     }
 

@@ -137,7 +137,11 @@ impl<'r> Lister<'_, 'r> {
             omitted = 0;
         } else if self.choice.is_of_clients || !has_mark {
             let excerpts = excerpts::of(&self.printer, &part, turns, room);
-            text.extend(excerpts.first().map(|_| "\nOther lines from the turns that the report is about:"));
+            text.extend(
+                excerpts
+                    .first()
+                    .map(|_| "\nSelected lines from other turns of the story (lines in between are omitted):"),
+            );
             text += &self.printer.each(&excerpts);
             omitted -= excerpts.len();
         }

@@ -146,7 +146,7 @@ impl<'f, 's> Folder<'f, 's> {
                 }
             }
             Kind::Values { role, values } => {
-                let of_fields = values.iter().filter(|_| matches!(role, Role::Literal { .. })).filter_map(|it| it.line);
+                let of_fields = values.iter().filter(|_| matches!(role, Role::Literal)).filter_map(|it| it.line);
                 for line in BTreeSet::from_iter(of_fields.chain([probe.line])) {
                     self.add_notes(hit, line, scope);
                 }

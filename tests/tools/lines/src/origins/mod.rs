@@ -161,7 +161,8 @@ impl<'r> Origin<'r> {
             others.remove(&sources.place_of_write(since));
             if (1..=OTHER_WRITERS_MAX).contains(&others.len()) {
                 let places = Vec::from_iter(others).join(", ");
-                self.remarks.push(format!("`{field}` is also written at {places}, but not this one since then"));
+                self.remarks
+                    .push(format!("`{field}` is also written at {places}, but no traced write has changed it since"));
             }
         }
     }

@@ -91,7 +91,7 @@ fn building(steps: &Steps<'_>, spot: Spot, wanted: &Wanted) -> Option<Spot> {
     let is_wanted = |field: &Spot| {
         steps.named(*field).is_some_and(|named| named.label == *name) && steps.text(*field) == Some(&wanted.whole)
     };
-    let literals = (0..end).filter(|hit| matches!(steps.role(*hit), Some(Role::Literal { .. })));
+    let literals = (0..end).filter(|hit| matches!(steps.role(*hit), Some(Role::Literal)));
     let fields = literals.filter_map(|hit| steps.spots(hit).find(is_wanted));
 
     // A turn may build several messages. The one that is sent has all fields of its literal.

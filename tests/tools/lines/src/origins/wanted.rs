@@ -40,7 +40,7 @@ pub(crate) fn of(recorded: &Recorded<'_>, steps: &Steps<'_>, slice: &Slice) -> V
         let mut distance = inflow.distance;
         if let From::Write { since, .. } | From::Collection(since) = inflow.from {
             let role = steps.sources.probe(since.probe).values().map(|(role, _)| role);
-            let is_built = matches!(role, Some(Role::Literal { .. }));
+            let is_built = matches!(role, Some(Role::Literal));
             // A plain parameter, such as the number of a peer, only says what the thread is for.
             if role == Some(Role::Parameters) && field.is_none() && !whole.contains('{') {
                 return None;

@@ -91,7 +91,7 @@ impl Observer {
 
         let parts = Vec::from_iter(writes.drain(target + 1..).map(Arc::new));
         if !parts.is_empty() {
-            self.ledger.add_literal(visit.life, &sites[target].kind, visit.point.order, false, true);
+            self.ledger.add_literal(visit.life, &sites[target].kind, visit.point.order, true);
         }
         self.ledger.displace_contents(&sites[target], visit.point.order);
         writes[target].parts = parts;

@@ -96,7 +96,7 @@ impl Observer {
             Meaning::Binds if visit.has_variables || visit.is_kept => self.bind(visit, values),
             Meaning::Assigns(places) => self.assign(visit, places, values),
             Meaning::MayChange(places, change) => self.end_change(visit, places, *change, values),
-            Meaning::Builds { fields, has_rest } => self.build(visit, fields, *has_rest, values),
+            Meaning::Builds(fields) => self.build(visit, fields, values),
             _ => Vec::new(),
         };
         let kept = observed.into_iter().filter(|_| visit.is_kept);
@@ -133,15 +133,9 @@ impl Observer {
         sites.into_iter().map(|site| (site, Value::default())).collect()
     }
 
-    fn build(
-        &mut self,
-        visit: Visit,
-        fields: &'static [String],
-        has_rest: bool,
-        values: Values<'_>,
-    ) -> Vec<(Site, Value)> {
+    fn build(&mut self, visit: Visit, fields: &'static [String], values: Values<'_>) -> Vec<(Site, Value)> {
         let owner = self.types.get(values.owners.first().unwrap_or(&""));
-        self.ledger.add_literal(visit.life, &owner, visit.point.order, has_rest, false);
+        self.ledger.add_literal(visit.life, &owner, visit.point.order, false);
         let is_named = self.ledger.is_found_by_name(visit.life, &owner);
         let wanted = self.field_log.position_in(fields);
         if !visit.is_kept && !is_named && wanted.is_none() {

@@ -13,7 +13,7 @@ fn an_endless_loop_is_marked_in_the_report_and_listed() {
         let lab = Lab::of(copy, "raft", &[["election.rs", "state.see_term(args.term);", endless]]);
         let place = lab.place("raft/src/election.rs", "while std::hint");
         let report = lab.run("run initial_election_2a --seed 0").has(&["--> ", &place]).has(&["= lines: "]);
-        assert_eq!(report.code, 14);
+        assert_eq!(report.code, 15);
         let listing = lab.run("why initial_election_2a --seed 0 --lines").has(&["> election.rs", "while std::hint"]);
         listing.has(&["0 < 1: yes"]).has(&["still repeating"]).matches_snapshot("endless-loop");
     });

@@ -100,7 +100,7 @@ fn the_term_of_a_vote_is_followed_to_the_server_that_has_built_the_reply() {
             "why initial_election_2a --seed 0 --line {}",
             lab.place("raft/src/election.rs", "== reply.term")
         ));
-        lab.go_further(&executions).has(&["`reply.term`", "comes from the reply to call"]).has(&built[..1]);
+        lab.go_further(&executions).has(&["`reply.term`", "from the reply to call"]).has(&built[..1]);
         lab.list_failure("initial_election_2a").has(&built)
     };
     with_bug("raft", &changes, check, "old-term-in-vote");
