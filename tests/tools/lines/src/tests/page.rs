@@ -1,4 +1,4 @@
-//! Tests the code that goes on the run page, by following its links as a reader would.
+//! Tests the code that the run page shows, by following the links between its lines.
 
 use plumbing::listing_request::{Moment, Question};
 use serde_json::Value;
