@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `run_json.rs`, `json.rs` | Format individual runs and sweep summaries as JSON |
 //! | `card/`, `points.rs`, `part_safety.rs` | Build the report card and compute scores and penalties |
-//! | `grouped_findings.rs` | Groups the findings of many runs by bug |
+//! | `grouped_findings/` | Groups the findings of many runs by bug |
 //! | `run_report.rs` | Formats the report for a single run |
 //! | `run_facts.rs`, `extra_notes.rs` | Format a report's standard notes and the extra notes for `--verbose` |
 //! | `own_output.rs` | Formats the printed output, log records and notes of the code under test |
