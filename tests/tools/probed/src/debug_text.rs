@@ -142,7 +142,27 @@ pub fn shortened(text: &str, chars: usize) -> String {
         }
         text = rewritten(&text, rule);
     }
-    cut(&text, chars)
+    without_last_items(&text, chars).unwrap_or_else(|| cut(&text, chars))
+}
+
+/// Fits `text` into `chars` characters by leaving out whole items at its end, so that its brackets stay closed.
+fn without_last_items(text: &str, chars: usize) -> Option<String> {
+    if text.chars().nth(chars).is_none() {
+        return Some(text.to_owned());
+    }
+    let group = Group::of(text)?;
+    let ending_at = |last: usize| {
+        let (key, value) = key_and_value(group.items[last]);
+        let rest = (last + 1 < group.items.len()).then_some(CUT);
+        let with = |value: &str| {
+            let item = format!("{key}{value}");
+            group.with_items(&Vec::from_iter(group.items[..last].iter().copied().chain([&*item]).chain(rest)))
+        };
+        let room = chars.checked_sub(with("").chars().count())?;
+        Some(with(&without_last_items(value, room)?))
+    };
+    let without_any = || Some(group.with_items(&[CUT])).filter(|short| short.chars().count() <= chars);
+    (0..group.items.len().min(chars)).rev().find_map(ending_at).or_else(without_any)
 }
 
 /// Cuts off the end of `text` if it has more than `chars` characters.
@@ -292,6 +312,14 @@ mod tests {
         let shortest = shortened(&shorter, 76);
         assert_eq!(shortest, r#"{ prev: { term: 1, index: 7 }, key: "a, \"}", terms: [6 items], term: 2 }"#);
         assert_eq!(counted_bytes(r#"b"\xfd\0a\\x""#).unwrap(), "5 bytes");
+    }
+
+    #[test]
+    fn a_struct_that_loses_fields_keeps_its_brackets_and_whole_numbers() {
+        let log = "Log { base: 0, touched: Cell { value: 18446744073709551615 }, length: 15 }";
+        assert_eq!(shortened(log, 64), "{ base: 0, touched: { value: 18446744073709551615 }, .. }");
+        assert_eq!(shortened(log, 50), "{ base: 0, touched: { .. }, .. }");
+        assert_eq!(shortened(log, 20), "{ base: 0, .. }");
     }
 
     #[test]
