@@ -54,8 +54,11 @@ impl ViewField {
                 _ => String::new(),
             };
             lines.push(line(record, event) + &indexes);
-            lines
-                .extend(origin(record, event).map(|cause| format!("    because {}", line(record, cause).trim_start())));
+            // An adversary may crash or restart another server in the middle of this one's thread.
+            let is_own =
+                |cause: &&Event| !matches!(cause.kind, "crash" | "restart") || node_of(cause) == node_of(event);
+            let cause = origin(record, event).filter(is_own);
+            lines.extend(cause.map(|cause| format!("    because {}", line(record, cause).trim_start())));
         }
         lines
     }
@@ -90,4 +93,23 @@ pub(crate) fn is_evidence(event: &Event, finding: &Finding) -> bool {
         _ => false,
     };
     is_relevant && finding.moments.contains(&event.at)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn a_change_is_not_attributed_to_the_crash_of_another_server() {
+        let event = |number: u64, kind, field, server: u64| {
+            let (causes, fields) =
+                (Vec::from_iter(Some(number - 1).filter(|it| *it > 0)), vec![(field, server.into())]);
+            Event { number, at: Duration::ZERO, node: None, thread: 0, kind, causes, fields }
+        };
+        let events = vec![event(1, "crash", "target", 2), event(2, "role", "server", 1)];
+        let changes = ViewField::named("role").unwrap().changes(&Record { events, ..Record::default() }, None);
+        assert_eq!(changes.len(), 1, "{changes:?}");
+    }
 }
