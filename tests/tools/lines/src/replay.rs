@@ -29,7 +29,7 @@ pub(crate) struct Replays<'r> {
 }
 
 /// Why a replay is of no use.
-enum Mismatch {
+pub(crate) enum Mismatch {
     Differs,
     /// It has reached a limit that the ordinary run stays within. The text says which.
     Limit(String),
@@ -75,7 +75,7 @@ impl<'r> Replays<'r> {
         Self { request, sources: sources.clone(), program, plan }
     }
 
-    fn run(&self) -> Result<Result<Recording, Mismatch>, String> {
+    pub(crate) fn run(&self) -> Result<Result<Recording, Mismatch>, String> {
         let Request { folder, run, .. } = self.request;
         self.plan.store(folder)?;
         let output = command(&self.program, folder).args(run.own_test.iter().flat_map(|test| &test.arguments)).output();
@@ -124,7 +124,7 @@ impl Replay for Replays<'_> {
 }
 
 impl Mismatch {
-    fn error(&self) -> String {
+    pub(crate) fn error(&self) -> String {
         match self {
             Self::Differs => {
                 "with probes, this run differs from the ordinary one; check that it depends only on its seed \

@@ -115,6 +115,8 @@ pub struct Choice {
     pub mark: Option<String>,
     /// What the marked statement does, if the report has found one.
     pub label: Option<String>,
+    /// A word in the usual names of the field that the failure is about, if the view shows it changing in the marked turn.
+    pub field_word: Option<String>,
     /// The turn that panics, with the source lines of its stack.
     pub panic: Option<(Turn, Vec<String>)>,
     /// True if clients have got wrong results, which no single turn explains.

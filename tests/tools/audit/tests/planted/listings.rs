@@ -156,7 +156,20 @@ fn a_helper_that_computes_the_wrong_majority_index_is_listed() {
     with_scratch_copy(|copy| {
         let lab =
             Lab::of(copy, "raft", &[["state.rs", "matched[matched.len() / 2]", "matched[matched.len() / 2 - 1]"]]);
-        lab.list_failure("fail_no_agree_2b").has(&["len() / 2 - 1]", "by_majority = "]).matches_snapshot("majority");
+        let listing = lab.list_failure("fail_no_agree_2b").has(&["len() / 2 - 1]", "by_majority = "]);
+        listing.has(&["> state.rs", "self.commit_index = by_majority"]).matches_snapshot("majority");
+    });
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn a_listing_marks_the_statement_that_the_report_marks() {
+    with_scratch_copy(|copy| {
+        let lab =
+            Lab::of(copy, "raft", &[["state.rs", "votes * 2 <= self.peers.len()", "votes * 2 > self.peers.len()"]]);
+        let place = lab.place("raft/src/lib.rs", "state.stand();");
+        lab.run("run initial_election_2a --seed 0").has(&["--> ", &place]);
+        lab.list_failure("initial_election_2a").has(&["> lib.rs", "state.stand();"]);
     });
 }
 
@@ -193,9 +206,8 @@ fn a_store_that_never_records_a_number_is_listed() {
 fn a_repeated_install_is_listed_although_provided_code_holds_the_lock() {
     with_scratch_copy(|copy| {
         let lab = Lab::of(copy, "shards", &[["shard.rs", "if number > self.number {", "if number >= self.number {"]]);
-        let listing = lab.list_failure("join_leave_basic_4a").has(&["if number >= self.number", ": yes"]);
+        let listing = lab.list_failure("join_leave_basic_4a").has(&["if number >= self.number", "3 >= 3: yes"]);
         listing.lacks("replica/").matches_snapshot("repeated-install");
-        lab.run("why join_leave_basic_4a --seed 0 --lines --verbose").has(&["3 >= 3: yes"]);
     });
 }
 
@@ -259,6 +271,13 @@ fn a_passing_run_lists_a_call_and_a_line() {
         why(&format!("--line {tick} --server 1")).has(&["times on S1"]).lacks(" S0  ");
         let cut = lab.place("raft/src/log.rs", "self.entries.truncate(kept);");
         why(&format!("--line {cut}")).has(&["This line never ran"]);
+
+        // The test restarts a server, and then calls `start` without waiting.
+        let turn_of = |code: &str| {
+            lab.go_further(&lab.run(&format!("why persist1_2c --seed 0 --line {}", lab.place("raft/src/lib.rs", code))))
+        };
+        turn_of("let [votes, entries, snapshots]").lacks("calls `start`");
+        turn_of("state.count_myself();").has(&["calls `start` with"]);
 
         let writes = why("--field matched --lines --server 2").has(&["The writes of `Peer.matched` on S2"]);
         lab.go_further(&writes).has(&["> replication.rs", "peer.matched = "]);

@@ -149,12 +149,12 @@ pub(super) fn is_reborrow(expression: &Expr) -> bool {
     matches!(&*reference.expr, Expr::Unary(unary) if matches!(*unary.expr, Expr::Path(_)))
 }
 
-/// Returns true if a statement with this main `expression` only takes a lock, or begins a `loop`.
+/// Returns true if a statement with this main `expression` only takes a lock, defines a closure, or begins a `loop`.
 pub(super) fn is_routine(expression: &Expr) -> bool {
     match expression {
         Expr::MethodCall(call) if call.method == "unwrap" || call.method == "expect" => is_routine(&call.receiver),
         Expr::MethodCall(call) => call.method == "lock" && call.args.is_empty(),
-        _ => is_reborrow(expression) || matches!(expression, Expr::Loop(_)),
+        _ => is_reborrow(expression) || matches!(expression, Expr::Loop(_) | Expr::Closure(_)),
     }
 }
 

@@ -98,7 +98,7 @@ impl Decision {
             Question::At(order) => steps.position_of(*order).map(|hit| (hit, steps.probe(hit).line)),
             Question::Failure(_) if recorded.request.run.hangs => return Self::of_endless_loop(steps),
             Question::Failure(choice) if candidate.relevance == Relevance::Marked && steps.turn().copy == 0 => {
-                marked_hit(steps, choice, candidate.events[0])
+                marked_hit(steps, choice, candidate.events[0]).or_else(|| only_change(recorded, steps, own_work))
             }
             _ => None,
         };
@@ -107,7 +107,7 @@ impl Decision {
             |(hit, _): &(usize, usize)| steps.end_of_statement(*hit) == steps.hits.len() && !is_panic(recorded);
         match marked {
             Some((hit, line)) if !is_waiting(&(hit, line)) || matches!(recorded.request.question, Question::At(_)) => {
-                Self::at(steps, hit, line)
+                Self::at(recorded, steps, hit, line)
             }
             _ => {
                 let roots = marked
@@ -127,7 +127,7 @@ impl Decision {
         self.mark = candidates.find(|hit| steps.is_condition(*hit)).map(|hit| (hit, steps.probe(hit).line));
     }
 
-    fn at(steps: &Steps<'_>, hit: usize, line: usize) -> Self {
+    fn at(recorded: &Recorded<'_>, steps: &Steps<'_>, hit: usize, line: usize) -> Self {
         let statement = steps.statement_of(hit).unwrap_or(hit);
         let mut roots = vec![(Spot::of(statement), 0)];
         roots.extend(steps.spots(hit).map(|spot| (spot, 0)));
@@ -135,7 +135,9 @@ impl Decision {
         // A call may make the change that the report marks.
         let inside =
             (statement..steps.end_of_statement(statement)).filter(|hit| changes_state(steps.sources, steps.hits[*hit]));
-        for change in inside.rev().take(ROOTS_MAX) {
+        let is_of_failure = |hit: &usize| changes_field_of_failure(recorded, steps, *hit);
+        let has_that_change = inside.clone().any(|hit| is_of_failure(&hit));
+        for change in inside.rev().filter(|hit| !has_that_change || is_of_failure(hit)).take(ROOTS_MAX) {
             roots.push((target_of(steps, change), ROOT_DISTANCE));
             roots.extend(conditions_behind(steps, change, ROOT_DISTANCE));
         }
@@ -196,6 +198,27 @@ fn marked_hit(steps: &Steps<'_>, choice: &Choice, event: u64) -> Option<(usize, 
                 .as_ref()
                 .is_some_and(|(turn, stack)| *turn == steps.turn() && stack.last() == choice.mark.as_ref()));
     (!is_finished).then_some((hit, line))
+}
+
+/// Returns true if the failure is about a field of the view, and the `change` is of a field with a similar name.
+fn changes_field_of_failure(recorded: &Recorded<'_>, steps: &Steps<'_>, change: usize) -> bool {
+    let Question::Failure(Choice { field_word: Some(word), .. }) = &recorded.request.question else { return false };
+    let field = steps.named(target_of(steps, change)).and_then(|named| named.place.fields.last());
+    field.is_some_and(|field| field.contains(word))
+}
+
+/// Returns the statement that changes the field which the failure is about, if there is exactly one.
+fn only_change(recorded: &Recorded<'_>, steps: &Steps<'_>, own_work: &[bool]) -> Option<(usize, usize)> {
+    let changes =
+        Vec::from_iter(changes_of(steps, own_work).filter(|it| changes_field_of_failure(recorded, steps, *it)));
+    let [change] = changes[..] else { return None };
+    let statement = steps.statement_of(change)?;
+    Some((statement, steps.probe(statement).line))
+}
+
+/// Returns the hits of a turn's `own_work` that change its state.
+pub(super) fn changes_of(steps: &Steps<'_>, own_work: &[bool]) -> impl DoubleEndedIterator<Item = usize> {
+    (0..steps.hits.len()).filter(|hit| own_work[*hit] && changes_state(steps.sources, steps.hits[*hit]))
 }
 
 /// Says for each hit whether the turn is listed for it. A turn may handle many messages, and call into a lower layer.

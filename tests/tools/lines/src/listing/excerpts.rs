@@ -3,7 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use plumbing::listing_request::Relevance;
+
 use super::Examined;
+use super::decisive::changes_of;
 use super::rows::Row;
 use super::sections::Section;
 use super::text::{Part, Printer};
@@ -11,10 +14,12 @@ use crate::origins::steps::{Spot, Steps};
 use crate::probe::Kind;
 use crate::source::file_number;
 
-/// The most rows of one turn.
+/// The fewest rows that are worth a heading, and the most rows of one turn.
+const ROWS_MIN: usize = 2;
 const ROWS_MAX: usize = 10;
 
-/// Returns excerpts of `turns` that take at most `room` lines. Each has only lines that no earlier one has, nor `decisive`.
+/// Returns excerpts of `turns` that take at most `room` lines. Each has the effect of its turn, and other lines only if no
+/// earlier excerpt has them, nor `decisive`.
 pub(super) fn of<'r>(
     printer: &Printer<'_, 'r>,
     decisive: &Part<'r>,
@@ -27,27 +32,28 @@ pub(super) fn of<'r>(
     let new_lines = |turn: &Examined<'r>, shown: &BTreeSet<_>| {
         let Examined { steps, slice, own_work, .. } = turn;
         let statements = (0..steps.hits.len()).rev().filter(|hit| matches!(steps.probe(*hit).kind, Kind::Step { .. }));
-        let mut spots = slice.nearest_lines(steps);
+        let mut spots = Vec::from_iter(steps.empty_calls().map(Spot::of));
+        spots.extend(slice.nearest_lines(steps));
         spots.extend(statements.map(Spot::of));
         spots.retain(|spot| own_work[spot.hit] && steps.crate_of(spot.hit) == own_crate);
         spots.retain(|spot| !shown.contains(&place_of(steps, *spot)));
         spots
     };
     // A turn that only takes another branch of the same code says less than one with code of its own.
-    let mut turns = Vec::from_iter(turns);
-    turns.sort_by_cached_key(|turn| {
+    let mut turns = Vec::from_iter(turns.map(|turn| (effect_of(&turn, own_crate), turn)));
+    turns.sort_by_cached_key(|(effect, turn)| {
         let lines = BTreeSet::from_iter(new_lines(turn, &shown).into_iter().map(|spot| place_of(&turn.steps, spot)));
-        lines.len() < ROWS_MAX / 2
+        (effect.is_empty(), effect.is_empty() && lines.len() < ROWS_MAX / 2)
     });
-    for turn in turns {
+    for (effect, turn) in turns {
         let spots = new_lines(&turn, &shown);
         let Examined { part, steps, .. } = turn;
-        if spots.is_empty() {
+        if effect.is_empty() && spots.is_empty() {
             continue;
         }
-        let excerpt = Part { section: Section::of_spots(&steps, &[], &spots, ROWS_MAX, printer.length), ..part };
+        let excerpt = Part { section: Section::of_spots(&steps, &effect, &spots, ROWS_MAX, printer.length), ..part };
         let lines = printer.merged(std::slice::from_ref(&excerpt)).lines().count();
-        if (1..=room).contains(&lines) {
+        if excerpt.section.rows.len() >= ROWS_MIN && lines <= room {
             room -= lines;
             shown.extend(excerpt.section.rows.iter().filter_map(Row::place));
             excerpts.push(excerpt);
@@ -55,6 +61,17 @@ pub(super) fn of<'r>(
     }
     excerpts.sort_by_key(|excerpt| excerpt.section.rows[0].orders[0]);
     excerpts
+}
+
+/// Returns the last change of a turn that the story cites, and the condition that has led to it. If the same lines run
+/// twice, the second time may be the fault.
+fn effect_of(turn: &Examined<'_>, own_crate: Option<&str>) -> Vec<Spot> {
+    let Examined { steps, own_work, relevance, .. } = turn;
+    let is_told = |hit: &usize| *relevance >= Relevance::Cited && steps.crate_of(*hit) == own_crate;
+    let Some(change) = changes_of(steps, own_work).rfind(is_told) else { return Vec::new() };
+    let mut conditions = steps.conditions_before(change).into_iter().map(|(hit, _)| hit);
+    let condition = conditions.next().filter(|hit| steps.call_of(*hit) == steps.call_of(change));
+    [change].into_iter().chain(condition).map(Spot::of).collect()
 }
 
 fn place_of(steps: &Steps<'_>, spot: Spot) -> (usize, usize) {

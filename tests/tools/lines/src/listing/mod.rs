@@ -99,28 +99,28 @@ struct Examined<'r> {
     wanted: Vec<Wanted>,
     /// For each hit, whether the turn is listed for it.
     own_work: Vec<bool>,
+    relevance: Relevance,
 }
 
 impl<'r> Lister<'_, 'r> {
     fn text(&self) -> Option<String> {
         let request = self.recorded.request;
         let candidates = decisive::candidates(self.recorded, self.choice);
-        let mut turns = candidates.iter().map(|it| self.examine(it)).filter(|it| !it.part.section.rows.is_empty());
+        let mut turns = self.examined(&candidates);
         if matches!(request.question, Question::Call(_)) {
             return self.call_text(turns.map(|it| it.part).collect());
         }
-        let Examined { part, steps, slice, wanted, .. } = turns.next()?;
+        let decisive = turns.next()?;
+        let origins = self.origins(&decisive);
+        let Examined { part, steps, slice, relevance, .. } = decisive;
         let mut text = self.printer.merged(std::slice::from_ref(&part));
 
-        let most = if request.is_verbose { VERBOSE_ORIGINS_MAX } else { ORIGINS_MAX };
-        let is_stall = candidates[0].relevance == Relevance::Stalled;
-        let origins = origins::of(self.recorded, &steps, wanted, most, is_stall);
         // Wrong results need room for the excerpts, which tell more than distant origins.
         let lines_max = if self.choice.is_of_clients { text.lines().count() } else { LINES_WANTED };
         let mut further = None;
         for (position, origin) in origins.iter().enumerate() {
             let room = lines_max.saturating_sub(text.lines().count());
-            let is_needed = request.is_verbose || position == 0 && (!self.choice.is_of_clients || origin.is_near());
+            let is_needed = request.is_verbose || position == 0 && origin.is_near();
             if let Some(own) = self.origin_text(origin, position, room, is_needed) {
                 text += if further.is_none() { &own } else { own.trim_start_matches('\n') };
                 further.get_or_insert(origin.steps.hits[origin.targets[0].hit].order);
@@ -128,7 +128,7 @@ impl<'r> Lister<'_, 'r> {
         }
         text.extend(wanted::unexplained(&steps, &slice).map(|sentence| wrapped("", "  ", &sentence)));
 
-        let has_mark = candidates[0].relevance >= Relevance::Marked;
+        let has_mark = relevance >= Relevance::Marked;
         let room = if has_mark { CLIENTS_LINES_MAX } else { UNMARKED_LINES_MAX }.saturating_sub(text.lines().count());
         let mut omitted = candidates.len() - 1;
         if request.is_verbose && omitted > 0 {
@@ -155,6 +155,18 @@ impl<'r> Lister<'_, 'r> {
         let first_end = parts.iter().filter_map(|part| part.section.rows.last()?.orders.last().copied()).min()?;
         let folded = parts.iter().flat_map(|part| &part.section.folded_functions).copied().collect();
         Some(self.printer.merged(&parts) + &omissions(0, &folded) + &next_step(self.recorded.request, first_end))
+    }
+
+    /// Lists those of the `candidates` that have any rows. The first is the decisive turn.
+    fn examined(&self, candidates: &[Candidate<'r>]) -> impl Iterator<Item = Examined<'r>> {
+        candidates.iter().map(|it| self.examine(it)).filter(|it| !it.part.section.rows.is_empty())
+    }
+
+    /// Returns the origins of the values of the `decisive` turn, the most important first.
+    fn origins(&self, decisive: &Examined<'r>) -> Vec<Origin<'r>> {
+        let most = if self.recorded.request.is_verbose { VERBOSE_ORIGINS_MAX } else { ORIGINS_MAX };
+        let is_stall = decisive.relevance == Relevance::Stalled;
+        origins::of(self.recorded, &decisive.steps, decisive.wanted.clone(), most, is_stall)
     }
 
     /// Lists the turn of `candidate`, and finds what its decisive line depends on.
@@ -192,7 +204,7 @@ impl<'r> Lister<'_, 'r> {
         let event = decision.mark.map(|(hit, _)| steps.hits[hit].event).or(candidate.events.first().copied());
         let cause = self.recorded.cause(trace.turn, event.unwrap_or(steps.hits[0].event));
         let part = Part { trace, claim: None, cause: format!("{cause}{ending}"), section };
-        Examined { part, steps, slice, wanted, own_work }
+        Examined { part, steps, slice, wanted, own_work, relevance }
     }
 
     /// Formats the origin with this `position` with as many rows as fit into `room`. If it `is_needed`, it gets at least one.

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use plumbing::listing_request::{Relevance, Turn};
+use plumbing::listing_request::Turn;
 
 use super::folding::{Focus, Folding, Helpers, Path};
 use super::rows::{Content, Folder, Row};
 use super::sections::nodes_of;
 use super::text::heading;
-use super::{Examined, Lister, ORIGINS_MAX, decisive};
+use super::{Examined, Lister, decisive};
 use crate::notes::Length;
-use crate::origins;
 use crate::origins::reads::Execution;
 use crate::origins::steps::Steps;
 use crate::recorded::Recorded;
@@ -38,10 +37,9 @@ impl<'l, 'r> Lister<'l, 'r> {
     /// Returns `None` if none of the student's code runs at the events in question.
     pub(crate) fn outline(&self) -> Option<Outline> {
         let candidates = decisive::candidates(self.recorded, self.choice);
-        let mut examined = candidates.iter().map(|candidate| self.examine(candidate));
-        let Examined { part, steps, wanted, .. } = examined.find(|it| !it.part.section.rows.is_empty())?;
-        let is_stall = candidates[0].relevance == Relevance::Stalled;
-        let origins = origins::of(self.recorded, &steps, wanted, ORIGINS_MAX, is_stall);
+        let decisive = self.examined(&candidates).next()?;
+        let origins = self.origins(&decisive);
+        let Examined { part, steps, .. } = decisive;
         let origins = Vec::from_iter(origins.iter().map(|it| (it.sentence(), Execution::of(&it.steps, it.targets[0]))));
 
         let rows = part.section.rows;

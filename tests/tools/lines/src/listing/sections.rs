@@ -39,16 +39,10 @@ impl<'r> Section<'r> {
     ) -> Self {
         let order_of = |hit: usize| steps.hits[hit].order;
         let near = slice.spots.iter().filter(|(_, distance)| **distance <= DECIDING_DISTANCE);
+        let essential = decision.mark.iter().map(|(hit, _)| hit).chain(&decision.iterations).copied();
         let focus = Focus {
             events: candidate.events.clone(),
-            essential: decision
-                .mark
-                .iter()
-                .map(|(hit, _)| hit)
-                .chain(&decision.iterations)
-                .copied()
-                .map(order_of)
-                .collect(),
+            essential: essential.chain(steps.empty_calls()).map(order_of).collect(),
             deciding: near.map(|(spot, _)| order_of(spot.hit)).collect(),
         };
         let nodes = nodes_of(steps, decision.end);

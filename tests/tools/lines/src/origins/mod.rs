@@ -148,6 +148,7 @@ impl<'r> Origin<'r> {
         let predicate = predicate(&wanted.inflow.from, self.steps.hits[target.hit].order);
         self.claims.push(Claim { subject, predicate });
         self.targets.push(target);
+        self.context.extend(self.steps.empty_calls().map(Spot::of));
         self.context
             .extend(slice.nearest_lines(&self.steps).into_iter().filter(|it| slice.spots[it] <= CONTEXT_DISTANCE));
 

@@ -22,6 +22,7 @@ const INITIAL: u32 = 8;
 const CHANGING: u32 = 60;
 
 /// A value whose origin may be shown.
+#[derive(Clone)]
 pub(crate) struct Wanted {
     pub(crate) inflow: Inflow,
     pub(super) label: String,

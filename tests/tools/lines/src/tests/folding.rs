@@ -27,3 +27,9 @@ fn verbose_folds_nothing() {
 fn the_iteration_that_sends_is_not_folded() {
     SAMPLE.run("folding").at("keep((is_same,").has(&["for target", "1 more repetition", "for target", "open.send(0)"]);
 }
+
+#[test]
+fn a_function_that_should_have_an_effect_but_only_returns_is_not_folded() {
+    let listing = SAMPLE.run("stub").at("guard.term = 60");
+    listing.has(&["guard.save()", "| Ok(())", "guard.compact()", "does nothing", "Folded", "`advance`"]);
+}

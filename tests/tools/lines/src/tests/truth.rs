@@ -19,10 +19,31 @@ fn a_heading_gives_a_clock_that_differs() {
 }
 
 #[test]
+fn a_heading_truncates_a_wait_as_the_story_does() {
+    SAMPLE.run("clock").at(r#"keep("woken")"#).has(&["wakes after 28 ms"]);
+}
+
+#[test]
 fn a_lock_never_gets_the_mark() {
     let mut run = SAMPLE.run("folding");
     let choice = Choice { mark: Some(SAMPLE.place("let mut state = shared.lock();")), ..first_turn(&run) };
     run.ask(Question::Failure(choice)).has(&["sorted.sort()"]).lacks("\n>");
+}
+
+#[test]
+fn the_only_change_of_the_field_that_a_failure_is_about_gets_the_mark_of_its_lock() {
+    let mut run = SAMPLE.run("folding");
+    let mut ask = |word: &str| {
+        let mark = Some(SAMPLE.place("let mut state = shared.lock();"));
+        let choice = Choice { mark, field_word: Some(word.to_owned()), ..first_turn(&run) };
+        run.ask(Question::Failure(choice))
+    };
+    ask("commit").lacks("\n>"); // A loop changes it three times.
+    ask("vote").lacks("\n>");
+
+    let mut run = SAMPLE.run("stub");
+    let choice = Choice { field_word: Some("term".to_owned()), ..first_turn(&run) };
+    run.ask(Question::Failure(choice)).marks("guard.term = 60");
 }
 
 #[test]
@@ -71,8 +92,23 @@ fn unusual_statements_keep_their_probes_and_labels() {
         .run("unusual")
         .at("keep((is_path")
         .has(&["first = 4; second = 12"])
+        .has(&["Counter { count } =", "// count", "6"])
+        .lacks("// count }")
         .has(&["name.push('!');", r#"name: "a//b" -> "a//b!""#])
         .has(&[r#"name.contains("a//b"): yes"#])
         .has(&["commit: 0 -> 1", "term: 1 -> 0"])
         .lacks("missing");
+}
+
+#[test]
+fn a_literal_is_not_the_writer_of_a_value_that_default_has_built() {
+    SAMPLE.run("default").at("other.count + 9").has(&["thread `reader`"]).lacks("count: 0");
+}
+
+#[test]
+fn a_replay_that_crashes_or_cannot_write_its_recording_says_so() {
+    for (name, words) in [("crash", "the last words"), ("unwritable", "cannot write")] {
+        let error = SAMPLE.run_without_record(name).replays().run().unwrap().err().unwrap().error();
+        assert!(error.contains(words) && !error.contains("differs"), "{error}");
+    }
 }

@@ -200,6 +200,7 @@ fn choice_for_failure(report: &Report, turns: &Turns<'_>) -> Result<Choice, Stri
     Ok(Choice {
         mark: report.marked_place().map(str::to_owned),
         label: report.marked_statement().map(|statement| statement.label.clone()),
+        field_word: report.change.as_ref().and_then(|change| change.field_word()).map(str::to_owned),
         tested_crate: provided_code::crate_of(report.run.job.case.test.part.name).map(str::to_owned),
         ..turns.of_failure(report.run.stats.servers, finding, story, report.origin.as_ref())
     })

@@ -29,6 +29,10 @@ pub fn run(name: &str) {
         "clock" => clock,
         "debug" => disturbing_debug,
         "unusual" => unusual,
+        "default" => derived_default,
+        "crash" => crash,
+        "stub" => with_stub,
+        "unwritable" => unwritable,
         _ => long_log,
     };
     run();
@@ -236,6 +240,57 @@ fn clock() {
     let node = Node::new("fast");
     node.advance_clock(200 * MILLISECOND);
     node.spawn("ticker", || keep(Instant::now() + MILLISECOND)).join().unwrap();
+    let sleeper = node.spawn("sleeper", || {
+        thread::sleep(Duration::from_micros(28_600));
+        keep("woken");
+    });
+    sleeper.join().unwrap();
+}
+
+#[derive(Debug, Default)]
+struct Counter {
+    count: u64,
+}
+
+fn derived_default() {
+    keep(Counter { count: 0 });
+    let other = Box::new(Counter::default());
+    in_thread("reader", move || keep(other.count + 9));
+}
+
+impl State {
+    fn save(&mut self) -> Result<(), ()> {
+        Ok(())
+    }
+
+    fn compact(&mut self) {}
+
+    fn advance(&mut self) {
+        self.commit = self.log.len() as u64;
+    }
+}
+
+/// Has so many rows that its helpers are folded.
+fn with_stub() {
+    let shared = new_state();
+    let mut guard = shared.lock();
+    keep(guard.save());
+    guard.log = vec![3; 60];
+    guard.advance();
+    guard.compact();
+    guard.term = 60;
+    folding();
+}
+
+fn crash() {
+    eprintln!("the last words");
+    labsim::exit(3);
+}
+
+/// Has the same effect on a replay as a full disk.
+fn unwritable() {
+    let folder = std::env::var(probed::protocol::FOLDER_VARIABLE).unwrap();
+    keep(std::fs::create_dir(format!("{folder}/{}", probed::protocol::RECORDING_FILE)));
 }
 
 struct Emptied(RefCell<Vec<u8>>);
@@ -271,6 +326,8 @@ fn unusual() {
     let mut name = job.name;
     let (mut first, mut second) = (task(), job.id);
     (first, second) = (second, first);
+    let mut count = 0;
+    Counter { count } = Counter { count: count + 6 };
     #[cfg(not(any()))]
     name.push('!');
     #[cfg(any())]

@@ -76,6 +76,15 @@ impl Field {
         }
     }
 
+    /// Returns a word that most programs have in their name for this field.
+    pub(super) fn word(self) -> &'static str {
+        match self {
+            Self::RemovedEntries | Self::AddedEntries => "log",
+            Self::MatchIndex(_) => "match",
+            other => other.event_kind(),
+        }
+    }
+
     pub(super) fn change_in_words(self) -> &'static str {
         match self {
             Self::Term => "the term changes",

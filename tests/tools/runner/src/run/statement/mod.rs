@@ -94,6 +94,11 @@ impl Change {
         })
     }
 
+    /// Returns a word in the usual names of the field, unless the change is about a warning.
+    pub(crate) fn field_word(&self) -> Option<&'static str> {
+        self.is_of_failure.then(|| self.field.word())
+    }
+
     /// Moves the mark of `report` from the critical section of this change to `statement`. The story keeps the lines
     /// that take the lock, because it describes the net effect of a section, to which other statements may contribute.
     pub(crate) fn mark(&self, statement: &Statement, report: &mut Report) {
