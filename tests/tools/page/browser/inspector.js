@@ -3,6 +3,7 @@
 "use strict";
 const assert = require("node:assert/strict");
 const fs = require("node:fs");
+const { seek } = require("./film.js");
 const { click, count, drawn, eventsOfKind, goTo, press, text, texts } = require("./reader.js");
 
 /**
@@ -75,6 +76,42 @@ const anElectionIsCausedByItsTimer = async (page, _file, address) => {
   await click(page, "#inspector .of-causes a", "candidate in term 1");
   assert.match(await text(page, "#inspector .of-causes"), /a timer expires after \d+ ms$/);
   assert.equal((await texts(page, "#inspector .of-effects span")).filter((/** @type {string} */ line) => /sends RequestVote/.test(line)).length, 2);
+};
+
+/**
+ * The kinds of the events that the inspector links to in a section, while `event` is selected.
+ * @type {(page: Page, event: Record<string, any>, section: string) => Promise<string[]>}
+ */
+const linkedKinds = async (page, event, section) => {
+  await seek(page, `event=${event.number}`);
+  return page.evaluate(`{
+    const run = (window.parsed ??= readRun(JSON.parse(document.getElementById("run").textContent)));
+    [...document.querySelectorAll("#inspector .of-${section} a")].map(({ hash }) => {
+      const [, name, number] = /(event|step)=(\\d+)/.exec(hash);
+      return run.eventOf(name === "event" ? Number(number) : run.header.story.steps[number - 1].event).kind;
+    });
+  }`);
+};
+
+/** @type {Use} */
+const aFaultCausesOnlyWhatItAffects = async (page) => {
+  const crashes = await eventsOf(page, "crash");
+  const [cut] = await eventsOf(page, "cut");
+  for (const fault of [cut, ...crashes]) {
+    assert.deepEqual(await linkedKinds(page, fault, "causes"), []);
+    // An adversary may crash one server from within the thread of another, which then continues.
+    const [effect] = await linkedKinds(page, fault, "effects");
+    assert.ok([undefined, "loss", "no_reply"].includes(effect), `event ${fault.number} leads to ${effect}`);
+  }
+  const boot = (await eventsOf(page, "boot")).at(-1) ?? {};
+  assert.deepEqual(await linkedKinds(page, boot, "causes"), ["restart"]);
+};
+
+/** @type {Use} */
+const oneReplyDoesNotCauseTheNext = async (page) => {
+  const replies = (await eventsOf(page, "send")).filter(({ thread }) => thread === "service");
+  const reply = replies.find(({ causes }, at) => causes[0] === replies[at - 1]?.number) ?? {};
+  assert.equal((await linkedKinds(page, reply, "causes"))[0], "commit");
 };
 
 /** @type {Use} */
@@ -194,6 +231,8 @@ const uses = [
   ["initial_election_2a.html", smallThingsAreRight],
   ["many_elections_2a.html", aHiddenHeartbeatSaysWhyItIsLost],
   ["unreliable_one_key_3a.html", anOperationHasOneName],
+  ["unreliable_one_key_3a.html", oneReplyDoesNotCauseTheNext],
+  ["adversary_2c.html", aFaultCausesOnlyWhatItAffects],
   ["backup_2b.html", aClickOnALogSelectsItsEntry],
   ["backup_2b.html", theStudentsTextStaysText],
 ];

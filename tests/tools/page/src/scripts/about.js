@@ -78,7 +78,7 @@ const CHAIN_MAX = 6;
 // The numbers of the last messages that led to an event, its own included.
 const chainOf = (run, event) => {
   const sent = new Set();
-  for (let from = event; from && sent.size < CHAIN_MAX; from = run.eventOf(from.causes.at(-1))) {
+  for (let from = event; from && sent.size < CHAIN_MAX; from = run.eventOf(directCauses(run, from).at(-1))) {
     if (from.kind === "send") sent.add(from.number);
   }
   return sent;

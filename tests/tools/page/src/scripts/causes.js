@@ -3,8 +3,12 @@
 
 /** These kinds of events accompany most others. The chains lead through them, but do not list them. */
 const BOOKKEEPING = new Set(["applied", "deadline", "saved", "state", "sync"]);
-/** A client's call begins a new chain, whatever its thread has done before. */
-const BEGINNINGS = new Set(["call", "invoke"]);
+/** The test's own actions. An adversary may take them in the middle of a server's thread. */
+const TEST_ACTIONS = new Set(["check", "clock", "crash", "cut", "heal", "link", "pause", "restart", "resume"]);
+/** These kinds of events begin a new chain, whatever their thread has done before. */
+const BEGINNINGS = new Set(["call", "invoke", ...TEST_ACTIONS]);
+/** If a thread has several of these in a row, they are the iterations of a loop. */
+const REPEATED = new Set(["apply", "send"]);
 const CAUSES_MAX = 4;
 const EFFECTS_MAX = 8;
 /** The search for effects visits at most this many events. */
@@ -24,13 +28,43 @@ const eventsByCall = once((/** @type {PageRun} */ run) => grouped(run.events.fil
  */
 const messageOf = (run, event) => messagesByEvent(run).get((event.kind === "duplicate" && run.eventOf(event.causes[0])) || event);
 
+/**
+ * The record links an event to the previous one of its thread. True if `earlier` is no more than that.
+ * @type {(earlier: RunEvent, event: RunEvent) => boolean}
+ */
+const isIncidental = (earlier, event) => {
+  const affected = ["loss", "no_reply"].includes(event.kind) ? [event.from, event.to] : [event.node];
+  if (TEST_ACTIONS.has(earlier.kind)) return !affected.includes(earlier.target);
+  const isSameThread = earlier.node === event.node && earlier.thread === event.thread;
+  return isSameThread && earlier.kind === event.kind && REPEATED.has(event.kind);
+};
+
+/**
+ * The recorded causes of each event. An incidental one is replaced by its own causes, unless it is the test's.
+ * @type {(run: PageRun) => Map<RunEvent, number[]>}
+ */
+const causeLinks = once((/** @type {PageRun} */ run) => {
+  const links = new Map();
+  for (const event of run.events) {
+    links.set(event, event.causes.flatMap((number) => {
+      const earlier = run.eventOf(number);
+      if (!earlier || !isIncidental(earlier, event)) return number;
+      return earlier.node === null ? [] : links.get(earlier);
+    }));
+  }
+  return links;
+});
+
+/** @type {(run: PageRun, event: RunEvent) => number[]} */
+const directCauses = (run, event) => (BEGINNINGS.has(event.kind) ? [] : causeLinks(run).get(event) ?? []);
+
 /** @type {(run: PageRun) => Map<number, RunEvent[]>} */
 const directEffects = once((/** @type {PageRun} */ run) => {
   /** @type {Map<number, RunEvent[]>} */
   const effects = new Map();
   for (const event of run.events) {
     // A reply is sent by the other side, so its arrival is no effect of the caller's last event.
-    for (const cause of event.kind === "deliver" || BEGINNINGS.has(event.kind) ? [] : event.causes) {
+    for (const cause of event.kind === "deliver" ? [] : directCauses(run, event)) {
       (effects.get(cause) ?? effects.set(cause, []).get(cause))?.push(event);
     }
   }
@@ -55,8 +89,10 @@ const causesOf = (run, event) => {
   const causes = [];
   // An arrival stands for its message, so the chain continues before the sending.
   const originOf = (/** @type {RunEvent} */ other) => messageOf(run, other)?.sent ?? other;
-  for (let from = originOf(event); causes.length < CAUSES_MAX && from.causes.length > 0 && !BEGINNINGS.has(from.kind);) {
-    const cause = run.eventOf(from.causes[from.causes.length - 1]);
+  for (let from = originOf(event); causes.length < CAUSES_MAX;) {
+    const number = directCauses(run, from).at(-1);
+    if (number === undefined) break;
+    const cause = run.eventOf(number);
     if (!cause) return { causes, isCut: true };
     if (isListed(run, cause) && !["note", "progress", "violation"].includes(cause.kind)) causes.push(cause);
     from = originOf(cause);
