@@ -87,6 +87,17 @@ const eventsAndTurnsNeedNotHaveEachOther = async (page, _file, address) => {
 };
 
 /** @type {Use} */
+const aTurnWithoutEventsHighlightsNoMessage = async (page, _file, address) => {
+  const row = await page.evaluate(`{
+    const run = readRun(JSON.parse(document.getElementById("run").textContent));
+    const { rows } = readCode(run, JSON.parse(document.getElementById("code").textContent));
+    rows.find((row) => row.turn.events.length === 0 && isTransfer(eventOfRow(run, row))).number;
+  }`);
+  await goTo(page, address, `row=${row}`);
+  assert.equal(await count(page, "#picture :is(.chosen, .cause)"), 0);
+};
+
+/** @type {Use} */
 const theKeyboardFollowsAValue = async (page) => {
   await page.setViewportSize(HALF_SCREEN);
   await press(page, "x");
@@ -163,6 +174,7 @@ module.exports.uses = [
   [SHORT, aCallByTheTestShowsTheCodeThatItRuns],
   [SHORT, aLineLinksToItsOtherExecutions],
   [SHORT, eventsAndTurnsNeedNotHaveEachOther],
+  [SHORT, aTurnWithoutEventsHighlightsNoMessage],
   [SHORT, theKeyboardFollowsAValue],
   [SHORT, sourceAndValuesStayText],
   [SHORT, nothingIsCutOff],

@@ -239,7 +239,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     const columnX = (at) => leftOf(at) + 18;
     const tools = { hatched, xOf: (node) => columnX(drawn.columnOf(node) ?? 0) };
     const cursor = run.eventOf(chosen.event);
-    const selected = cursor && messageOf(run, cursor);
+    const selected = cursor && !chosen.isOfOtherTurn ? messageOf(run, cursor) : undefined;
     const drawOne = {
       strips: (add, strip) => strip.draw(add, tools),
       signs: (add, sign) => sign.draw(add, tools),
@@ -254,7 +254,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       notes: (add, note) => add(diamond(columnX(note.column) - 14, axis.heightOf(note.event))),
       marks: (add, mark) => drawMark(add, columnX(mark.column), Math.min(mark.isWide ? Infinity : widthOf(mark.column), width - leftOf(mark.column) - 6), mark, chosen),
     };
-    const now = `${width} ${chosen.event} ${chosen.step} ${chosen.rowNode}`;
+    const now = `${width} ${chosen.event} ${chosen.step} ${chosen.rowNode} ${chosen.isOfOtherTurn}`;
     const isNew = now !== last;
     last = now;
     let isChanged = isNew;

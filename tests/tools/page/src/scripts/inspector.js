@@ -43,12 +43,11 @@ const eventSections = () => ({
  * out if it belongs to another turn.
  * @type {(subject: Subject) => Record<string, Section>}
  */
-const inspectorSections = ({ code, chosen, event }) => {
-  const row = code?.rows[chosen.row ?? -1];
-  if (!row) return { entry: entrySection, ...eventSections() };
-  const isOwn = code?.rowAt(event)?.turn === row.turn;
-  return { entry: entrySection, ...codeSections(), ...(isOwn && eventSections()) };
-};
+const inspectorSections = ({ chosen }) => ({
+  entry: entrySection,
+  ...(chosen.row !== undefined && codeSections()),
+  ...(!chosen.isOfOtherTurn && eventSections()),
+});
 
 /** @type {(name: string, className: string, ...content: (Node | string | false | undefined)[]) => HTMLElement} */
 const htmlWith = (name, className, ...content) => {

@@ -67,7 +67,7 @@ const start = () => {
   };
 
   // The states at an event; and its causes, unless it is a step, which the story explains.
-  const show = (number, withCauses = chosen.step < 0) => {
+  const show = (number, withCauses = chosen.step < 0 && !chosen.isOfOtherTurn) => {
     const event = run.eventOf(number);
     if (!event) return;
     if (view.play) player.show(chosen, view.heartbeats);
@@ -93,13 +93,14 @@ const start = () => {
       if (!event) return;
       player.cancel();
       if (mayOpen && drawn.columns) reveal(event, step >= 0);
-      Object.assign(chosen, { event: number, step, after, row });
+      const turn = code?.rows[row]?.turn;
+      const isOfOtherTurn = turn !== undefined && code.rowAt(event)?.turn !== turn;
+      Object.assign(chosen, { event: number, step, after, row, rowNode: turn?.node ?? undefined, isOfOtherTurn });
       const state = view.play && after !== undefined ? stateAt(run.placeOf(number)) : stateAfter(number);
       inspector.show({ code, chosen, event, state, drawn, groups: logs.groups() });
       show(number);
       showStory(chosen);
       showCall(drawn.followed);
-      chosen.rowNode = code?.rows[row]?.turn.node ?? undefined;
       const column = drawn.columnOf(chosen.rowNode ?? serverOf(event, run.columns) ?? event.node ?? undefined);
       if (mayOpen && column !== undefined) scrollSideways(column, column);
       const y = axis.heightOf(event);

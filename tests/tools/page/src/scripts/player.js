@@ -10,6 +10,7 @@
  * @property {number} [entry] A log index. It stays selected while the event changes.
  * @property {number} [row] A row of the code. The event is then the one at which the diagram stands.
  * @property {number} [rowNode] The node that runs that row.
+ * @property {boolean} [isOfOtherTurn] True if the event only marks the row's place in the run.
  *
  * @typedef {{ speed: number, nonstop: boolean }} Playback
  */
