@@ -115,6 +115,15 @@ const oneReplyDoesNotCauseTheNext = async (page) => {
 };
 
 /** @type {Use} */
+const anEntryIsAppliedBecauseItIsCommitted = async (page) => {
+  const [{ server, index }] = await eventsOf(page, "snapshot");
+  const apply = (await eventsOf(page, "apply")).find((event) => event.node === server && event.index === index + 1);
+  await seek(page, `event=${apply?.number}`);
+  const cause = await text(page, "#inspector .of-causes span >> nth=0");
+  assert.ok(Number(/commit\D*(\d+)/.exec(cause)?.[1]) > index, cause);
+};
+
+/** @type {Use} */
 const aHiddenHeartbeatSaysWhyItIsLost = async (page, _file, address) => {
   const { firstLost, event } = await page.evaluate('drawnOf(readRun(JSON.parse(document.getElementById("run").textContent))).beats.find(({ lost }) => lost > 1)');
   await goTo(page, address, `event=${event.causes[0]}`);
@@ -233,6 +242,7 @@ const uses = [
   ["unreliable_one_key_3a.html", anOperationHasOneName],
   ["unreliable_one_key_3a.html", oneReplyDoesNotCauseTheNext],
   ["adversary_2c.html", aFaultCausesOnlyWhatItAffects],
+  ["snapshot_install_unreliable_2d.html", anEntryIsAppliedBecauseItIsCommitted],
   ["backup_2b.html", aClickOnALogSelectsItsEntry],
   ["backup_2b.html", theStudentsTextStaysText],
 ];

@@ -45,8 +45,15 @@ const isIncidental = (earlier, event) => {
  */
 const causeLinks = once((/** @type {PageRun} */ run) => {
   const links = new Map();
+  /** @type {RunEvent[]} */
+  const commits = [];
   for (const event of run.events) {
-    links.set(event, event.causes.flatMap((number) => {
+    if (event.kind === "commit") commits.push(event);
+    // A busy service is not woken for each entry, so the record does not link it to each commit.
+    const commit = event.kind === "apply" && commits.findLast(({ server, before, index }) => (
+      server === event.node && before < event.index && event.index <= index
+    ));
+    links.set(event, commit ? [commit.number] : event.causes.flatMap((number) => {
       const earlier = run.eventOf(number);
       if (!earlier || !isIncidental(earlier, event)) return number;
       return earlier.node === null ? [] : links.get(earlier);
