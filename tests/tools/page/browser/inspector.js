@@ -124,6 +124,14 @@ const anEntryIsAppliedBecauseItIsCommitted = async (page) => {
 };
 
 /** @type {Use} */
+const anEntryBeyondTheCommitIndexMayBeCommitted = async (page) => {
+  const [{ number, index }] = await eventsOf(page, "commit");
+  await seek(page, `event=${number}&entry=${index}`);
+  assert.match(await text(page, "#inspector .of-entry"), /, committed,/);
+  assert.doesNotMatch(await page.locator("body").innerText(), /uncommitted/);
+};
+
+/** @type {Use} */
 const aHiddenHeartbeatSaysWhyItIsLost = async (page, _file, address) => {
   const { firstLost, event } = await page.evaluate('drawnOf(readRun(JSON.parse(document.getElementById("run").textContent))).beats.find(({ lost }) => lost > 1)');
   await goTo(page, address, `event=${event.causes[0]}`);
@@ -168,7 +176,7 @@ const aClickOnALogSelectsItsEntry = async (page) => {
   await page.waitForURL(/&entry=1$/);
   await click(page, "#inspector .of-entry dd a", "S0");
   assert.match(await text(page, "#inspector .of-heading"), /entry 1 appended/);
-  assert.match((await pairs(page, "entry")).S0, /^term \d+, uncommitted/, "the entry stays selected");
+  assert.match((await pairs(page, "entry")).S0, /^term \d+, not known to be committed/, "the entry stays selected");
   await press(page, "Escape");
   assert.deepEqual([await count(page, "#inspector .of-entry"), await page.evaluate(() => location.hash.includes("entry="))], [0, false]);
 };
@@ -187,7 +195,7 @@ const oneEntryAmongTenThousandIsVisible = async (page, _file, address) => {
   assert.ok(Number((await page.locator('#logs [data-term="2"]').boundingBox())?.width) > 12);
   await press(page, "l");
   await page.keyboard.type("7654\n");
-  assert.match((await pairs(page, "entry")).S1, /^term 1, uncommitted, command command 7654$/);
+  assert.match((await pairs(page, "entry")).S1, /^term 1, not known to be committed, command command 7654$/);
   await press(page, "ArrowUp");
   assert.equal(await text(page, "#inspector .of-entry h2"), "Entry 7655");
 };
@@ -243,6 +251,7 @@ const uses = [
   ["unreliable_one_key_3a.html", oneReplyDoesNotCauseTheNext],
   ["adversary_2c.html", aFaultCausesOnlyWhatItAffects],
   ["snapshot_install_unreliable_2d.html", anEntryIsAppliedBecauseItIsCommitted],
+  ["backup_2b.html", anEntryBeyondTheCommitIndexMayBeCommitted],
   ["backup_2b.html", aClickOnALogSelectsItsEntry],
   ["backup_2b.html", theStudentsTextStaysText],
 ];

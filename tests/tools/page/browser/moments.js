@@ -77,8 +77,9 @@ const compareMoment = (shown, { entry: index, servers, down }, hasDisks) => {
     assert.equal(own.match, server === leader ? 0 : leader?.matched.find(([peer]) => peer === node)?.[1] ?? 0);
     const [term, command] = server.entry ?? [];
     const words = shown.entries[`S${node}`];
+    const status = index <= server.commit ? "committed" : "not known to be committed";
     if (term === undefined) assert.match(words, index <= server.base[0] ? /snapshot/ : /^none/);
-    else assert.ok(words.startsWith(`term ${term}, ${index <= server.commit ? "" : "un"}committed, command ${command ?? ""}`), words);
+    else assert.ok(words.startsWith(`term ${term}, ${status}, command ${command ?? ""}`), words);
     if (shown.inspected !== `S${node} afterwards`) return;
     assert.deepEqual([shown.state.role, shown.state.applied], [`${server.role} in ${termAndVote(server.term, server.vote)}`, `${server.applied}`]);
     if (hasDisks && server.disk) assert.equal(shown.state.disk, `${termAndVote(...server.disk)}, log up to ${server.saved}`);

@@ -29,7 +29,8 @@ const entryWords = (run, log, index) => {
   if (index <= base) return index === base ? `term ${baseTerm}, the last entry of its snapshot` : "in its snapshot";
   const entry = entryOf(log, index);
   if (!entry) return `none; its log ends at ${lastIndex(log.life)}`;
-  const status = log.isFormer ? "before its crash" : index <= log.commit ? "committed" : "uncommitted";
+  const live = index <= log.commit ? "committed" : "not known to be committed";
+  const status = log.isFormer ? "before its crash" : live;
   return `term ${entry[0]}, ${status}, command ${run.commandOf(entry[1]) ?? `with the digest ${entry[1].toString(16)}`}`;
 };
 
