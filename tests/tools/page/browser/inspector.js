@@ -132,6 +132,14 @@ const anEntryBeyondTheCommitIndexMayBeCommitted = async (page) => {
 };
 
 /** @type {Use} */
+const omittedEffectsAreMentioned = async (page) => {
+  await seek(page, "step=1");
+  assert.match(await text(page, "#inspector .of-effects"), /omits/);
+  await seek(page, `step=${await page.locator("#steps button").count()}`);
+  assert.doesNotMatch(await text(page, "#inspector .of-effects"), /omits/);
+};
+
+/** @type {Use} */
 const aHiddenHeartbeatSaysWhyItIsLost = async (page, _file, address) => {
   const { firstLost, event } = await page.evaluate('drawnOf(readRun(JSON.parse(document.getElementById("run").textContent))).beats.find(({ lost }) => lost > 1)');
   await goTo(page, address, `event=${event.causes[0]}`);
@@ -252,6 +260,7 @@ const uses = [
   ["adversary_2c.html", aFaultCausesOnlyWhatItAffects],
   ["snapshot_install_unreliable_2d.html", anEntryIsAppliedBecauseItIsCommitted],
   ["backup_2b.html", anEntryBeyondTheCommitIndexMayBeCommitted],
+  ["red/moments-figure8_unreliable_2c.html", omittedEffectsAreMentioned],
   ["backup_2b.html", aClickOnALogSelectsItsEntry],
   ["backup_2b.html", theStudentsTextStaysText],
 ];

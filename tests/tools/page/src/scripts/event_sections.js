@@ -41,8 +41,15 @@ const causesSection = (subject) => {
 
 /** @type {Section} */
 const effectsSection = (subject) => {
-  const effects = effectsOf(subject.run, subject.event);
-  return effects.length > 0 ? [html("h3", "", "Leads to"), eventList(subject, effects.map((event) => ({ event })))] : [];
+  const { run } = subject;
+  const effects = effectsOf(run, subject.event).map((event) => ({ event }));
+  const isCut = run.placeOf(subject.event.number) < firstWholePlace(run);
+  if (effects.length === 0 && !isCut) return [];
+  return [
+    html("h3", "", "Leads to"),
+    eventList(subject, effects),
+    isCut && html("p", "values", "This page omits most events in this part of the run."),
+  ];
 };
 
 /**
