@@ -130,15 +130,26 @@ pub(crate) fn choose<'a>(header: &mut serde_json::Value, record: &'a Record) -> 
     let outside = &outside[outside.len().saturating_sub(EVENTS_MAX)..];
     let results = early.iter().filter(|event| event.kind == "result");
     let answered: HashSet<u64> = results.filter_map(|event| event.number_of("invoke")).collect();
+    // A cited call keeps both of its ends, or else it would seem never to return.
+    let cited: HashSet<u64> = named.iter().filter_map(|number| invoke_of(record.event(*number)?)).collect();
     let mut chosen = thinned(early, &|event| {
         ALWAYS_SHOWN.contains(&event.kind)
             || named.contains(&event.number)
             || is_of_lab(event)
             || outside.binary_search(&event.number).is_ok()
-            || event.kind == "invoke" && !answered.contains(&event.number)
+            || invoke_of(event).is_some_and(|invoke| cited.contains(&invoke) || !answered.contains(&invoke))
     });
     chosen.extend(late.iter().map(|event| Chosen { event, is_hidden: false }));
     chosen
+}
+
+/// Returns the number of the `invoke` event of the client call that `event` begins or ends.
+fn invoke_of(event: &Event) -> Option<u64> {
+    match event.kind {
+        "invoke" => Some(event.number),
+        "result" => event.number_of("invoke"),
+        _ => None,
+    }
 }
 
 /// Returns the events that `is_kept` accepts, and the changes that lead to the servers' states at each of them.
@@ -276,6 +287,10 @@ mod tests {
         let mut with_groups = serde_json::json!({"groups": [{"name": "g1"}]});
         assert_eq!(shown_numbers(&mut with_groups, &record)[..6], [2, 4, 5, 6, 7, 10]);
         assert_eq!(shown_numbers(&mut serde_json::json!({}), &record)[..3], [4, 7, 10], "call 7 is pending");
+        for end in [5, 6] {
+            let mut cites_call = serde_json::json!({"story": {"steps": [{"event": end}]}});
+            assert_eq!(shown_numbers(&mut cites_call, &record)[..5], [4, 5, 6, 7, 10], "the story cites event {end}");
+        }
     }
 
     #[test]
