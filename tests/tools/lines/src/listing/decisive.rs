@@ -186,18 +186,15 @@ fn marked_hit(steps: &Steps<'_>, choice: &Choice, event: u64) -> Option<(usize, 
         file_number(steps.hits[*hit].probe) == file && has_line
     };
     let all = (0..steps.hits.len()).filter(is_there);
-    let hit = all.clone().rfind(|hit| steps.hits[*hit].event < event).or(all.clone().next())?;
+    // If the turn begins in a wait, the report means that wait, and not the one on the same line that ends the turn.
+    let is_finished = |hit: &usize| steps.end_of_statement(*hit) < steps.hits.len();
+    let hit = all.clone().rfind(|hit| steps.hits[*hit].event < event).or(all.clone().find(is_finished))?;
 
     // A panic is in a statement that has not finished. A lock is of interest only if the thread is stuck at it.
-    let is_last = steps.end_of_statement(hit) == steps.hits.len();
     let is_routine = matches!(steps.probe(hit).kind, Kind::Step { is_routine: true, .. });
-    let is_finished = !is_last
-        && (is_routine
-            || choice
-                .panic
-                .as_ref()
-                .is_some_and(|(turn, stack)| *turn == steps.turn() && stack.last() == choice.mark.as_ref()));
-    (!is_finished).then_some((hit, line))
+    let panic = choice.panic.as_ref().filter(|(turn, _)| *turn == steps.turn());
+    let is_of_panic = panic.is_some_and(|(_, stack)| stack.last() == choice.mark.as_ref());
+    (!is_finished(&hit) || !is_routine && !is_of_panic).then_some((hit, line))
 }
 
 /// Returns true if the failure is about a field of the view, and the `change` is of a field with a similar name.

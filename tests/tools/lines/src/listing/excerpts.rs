@@ -7,12 +7,13 @@ use plumbing::listing_request::Relevance;
 
 use super::Examined;
 use super::decisive::changes_of;
+use super::folding::Path;
 use super::rows::Row;
 use super::sections::Section;
 use super::text::{Part, Printer};
 use crate::origins::steps::{Spot, Steps};
 use crate::probe::Kind;
-use crate::source::file_number;
+use crate::source::{Sources, file_number};
 
 /// The fewest rows that are worth a heading, and the most rows of one turn.
 const ROWS_MIN: usize = 2;
@@ -27,7 +28,7 @@ pub(super) fn of<'r>(
     mut room: usize,
 ) -> Vec<Part<'r>> {
     let own_crate = printer.recorded.sources.file_of(decisive.trace.hits.first[0].probe).crate_folder();
-    let mut shown = BTreeSet::from_iter(decisive.section.rows.iter().filter_map(Row::place));
+    let mut shown = lines_in(printer.recorded.sources, decisive);
     let mut excerpts = Vec::new();
     let new_lines = |turn: &Examined<'r>, shown: &BTreeSet<_>| {
         let Examined { steps, slice, own_work, .. } = turn;
@@ -36,13 +37,13 @@ pub(super) fn of<'r>(
         spots.extend(slice.nearest_lines(steps));
         spots.extend(statements.map(Spot::of));
         spots.retain(|spot| own_work[spot.hit] && steps.crate_of(spot.hit) == own_crate);
-        spots.retain(|spot| !shown.contains(&place_of(steps, *spot)));
+        spots.retain(|spot| !shown.contains(&line_of(steps, *spot)));
         spots
     };
     // A turn that only takes another branch of the same code says less than one with code of its own.
     let mut turns = Vec::from_iter(turns.map(|turn| (effect_of(&turn, own_crate), turn)));
     turns.sort_by_cached_key(|(effect, turn)| {
-        let lines = BTreeSet::from_iter(new_lines(turn, &shown).into_iter().map(|spot| place_of(&turn.steps, spot)));
+        let lines = BTreeSet::from_iter(new_lines(turn, &shown).into_iter().map(|spot| line_of(&turn.steps, spot)));
         (effect.is_empty(), effect.is_empty() && lines.len() < ROWS_MAX / 2)
     });
     for (effect, turn) in turns {
@@ -55,7 +56,7 @@ pub(super) fn of<'r>(
         let lines = printer.merged(std::slice::from_ref(&excerpt)).lines().count();
         if excerpt.section.rows.len() >= ROWS_MIN && lines <= room {
             room -= lines;
-            shown.extend(excerpt.section.rows.iter().filter_map(Row::place));
+            shown.extend(lines_in(printer.recorded.sources, &excerpt));
             excerpts.push(excerpt);
         }
     }
@@ -74,6 +75,15 @@ fn effect_of(turn: &Examined<'_>, own_crate: Option<&str>) -> Vec<Spot> {
     [change].into_iter().chain(condition).map(Spot::of).collect()
 }
 
-fn place_of(steps: &Steps<'_>, spot: Spot) -> (usize, usize) {
-    (file_number(steps.hits[spot.hit].probe), steps.line(spot))
+/// Returns the lines that `part` shows. A condition counts once for each of its results.
+fn lines_in(sources: &Sources, part: &Part<'_>) -> Path {
+    let rows = &part.section.rows;
+    let hits = part.trace.hits.iter().filter(|hit| rows.iter().any(|row| row.orders.contains(&hit.order)));
+    let results = hits.map(|hit| (file_number(hit.probe), sources.probe(hit.probe).line, hit.holds));
+    rows.iter().filter_map(Row::place).map(|(file, line)| (file, line, None)).chain(results).collect()
+}
+
+fn line_of(steps: &Steps<'_>, spot: Spot) -> (usize, usize, Option<bool>) {
+    let hit = steps.hits[spot.hit];
+    (file_number(hit.probe), steps.line(spot), hit.holds)
 }

@@ -23,7 +23,7 @@ pub(super) enum Helpers {
     Computing,
     /// Those that change the state, or that the decisive line depends on.
     Changing,
-    /// Those that the decisive line depends on.
+    /// Those that the decisive line depends on, unless they only serve another one that has no effect.
     Deciding,
 }
 
@@ -36,6 +36,8 @@ pub(super) struct Focus {
     pub(super) essential: BTreeSet<u64>,
     /// The orders of the hits that those depend on.
     pub(super) deciding: BTreeSet<u64>,
+    /// The orders of the hits in functions that should have an effect, but only return.
+    pub(super) empty: BTreeSet<u64>,
 }
 
 pub(super) struct Folding<'f> {
@@ -86,7 +88,8 @@ impl Folding<'_> {
 
     /// Returns true if a helper is shown below its call.
     pub(super) fn is_worth_showing(&self, call: &Group<'_>) -> bool {
-        if self.shows_all() || call.last_event.is_none() || has_any(call, &self.focus.essential) {
+        let is_in_focus = has_any(call, &self.focus.essential) || has_any(call, &self.focus.empty);
+        if self.shows_all() || call.last_event.is_none() || is_in_focus {
             return true;
         }
         let mut path = Path::new();
@@ -107,7 +110,7 @@ impl Folding<'_> {
             _ if call.leaves_crate => decides,
             Helpers::All | Helpers::Computing => is_closure || call.has_effect || call.computes,
             Helpers::Changing => is_closure || decides || call.assigns,
-            Helpers::Deciding => is_closure || decides,
+            Helpers::Deciding => is_closure || decides && !call.is_detail,
         }
     }
 

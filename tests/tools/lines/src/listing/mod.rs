@@ -117,16 +117,9 @@ impl<'r> Lister<'_, 'r> {
 
         // Wrong results need room for the excerpts, which tell more than distant origins.
         let lines_max = if self.choice.is_of_clients { text.lines().count() } else { LINES_WANTED };
-        let mut further = None;
-        for (position, origin) in origins.iter().enumerate() {
-            let room = lines_max.saturating_sub(text.lines().count());
-            let is_needed = request.is_verbose || position == 0 && origin.is_near();
-            if let Some(own) = self.origin_text(origin, position, room, is_needed) {
-                text += if further.is_none() { &own } else { own.trim_start_matches('\n') };
-                further.get_or_insert(origin.steps.hits[origin.targets[0].hit].order);
-            }
-        }
-        text.extend(wanted::unexplained(&steps, &slice).map(|sentence| wrapped("", "  ", &sentence)));
+        let unexplained = wanted::unexplained(&steps, &slice).map(|it| wrapped("", "  ", &it)).unwrap_or_default();
+        let room = lines_max.saturating_sub(text.lines().count() + unexplained.lines().count());
+        text += &(self.printer.each(&self.fitted(&origins, room)) + &unexplained);
 
         let has_mark = relevance >= Relevance::Marked;
         let room = if has_mark { CLIENTS_LINES_MAX } else { UNMARKED_LINES_MAX }.saturating_sub(text.lines().count());
@@ -146,7 +139,7 @@ impl<'r> Lister<'_, 'r> {
             omitted -= excerpts.len();
         }
         text += &omissions(omitted, &part.section.folded_functions);
-        let further = further.or(origins.first().map(|origin| origin.steps.hits[origin.targets[0].hit].order));
+        let further = origins.first().map(|origin| origin.steps.hits[origin.targets[0].hit].order);
         Some(text + &further.map(|order| next_step(request, order)).unwrap_or_default())
     }
 
@@ -207,15 +200,27 @@ impl<'r> Lister<'_, 'r> {
         Examined { part, steps, slice, wanted, own_work, relevance }
     }
 
-    /// Formats the origin with this `position` with as many rows as fit into `room`. If it `is_needed`, it gets at least one.
-    fn origin_text(&self, origin: &Origin<'r>, position: usize, room: usize, is_needed: bool) -> Option<String> {
+    /// Lists as many of the first `origins` as fit into `room`, and uses the rest of it for their context. The first is
+    /// listed in any case if it is near.
+    fn fitted(&self, origins: &[Origin<'r>], room: usize) -> Vec<Part<'r>> {
         if self.recorded.request.is_verbose {
-            return Some(self.printer.each(&[self.origin(origin, VERBOSE_ORIGIN_ROWS)]));
+            return origins.iter().map(|origin| self.origin(origin, VERBOSE_ORIGIN_ROWS)).collect();
         }
-        let mut texts = (1..=ORIGIN_ROWS[position.min(1)])
-            .rev()
-            .map(|rows| (rows, self.printer.each(&[self.origin(origin, rows)])));
-        texts.find(|(rows, text)| text.lines().count() <= room || is_needed && *rows == 1).map(|(_, text)| text)
+        let fits = |parts: &[Part<'r>]| self.printer.each(parts).lines().count() <= room;
+        let mut parts = Vec::from_iter(origins.iter().map(|origin| self.origin(origin, 1)));
+        let needed = usize::from(origins.first().is_some_and(Origin::is_near));
+        while parts.len() > needed && !fits(&parts) {
+            parts.pop();
+        }
+        for position in 0..parts.len() {
+            for rows in 2..=ORIGIN_ROWS[position.min(1)] {
+                let shorter = std::mem::replace(&mut parts[position], self.origin(&origins[position], rows));
+                if !fits(&parts) {
+                    parts[position] = shorter;
+                }
+            }
+        }
+        parts
     }
 
     fn origin(&self, origin: &Origin<'r>, most: usize) -> Part<'r> {

@@ -23,7 +23,7 @@ pub(crate) struct Outline {
     pub(crate) heading: String,
     /// The rows that a listing shows of that turn.
     pub(crate) rows: Vec<Row>,
-    /// The sentence about each origin, and the line that it is about.
+    /// The sentence about each value that has an origin, and the line that it is about.
     pub(crate) origins: Vec<(String, Execution)>,
     /// The turns that the report is about, and those of the origins.
     pub(crate) turns: BTreeSet<Turn>,
@@ -40,7 +40,9 @@ impl<'l, 'r> Lister<'l, 'r> {
         let decisive = self.examined(&candidates).next()?;
         let origins = self.origins(&decisive);
         let Examined { part, steps, .. } = decisive;
-        let origins = Vec::from_iter(origins.iter().map(|it| (it.sentence(), Execution::of(&it.steps, it.targets[0]))));
+        let origins = Vec::from_iter(origins.iter().flat_map(|origin| {
+            origin.sentences().map(|(sentence, target)| (sentence, Execution::of(&origin.steps, target)))
+        }));
 
         let rows = part.section.rows;
         let marked = part.section.mark.map(|mark| &rows[mark]);

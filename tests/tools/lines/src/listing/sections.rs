@@ -42,7 +42,8 @@ impl<'r> Section<'r> {
         let essential = decision.mark.iter().map(|(hit, _)| hit).chain(&decision.iterations).copied();
         let focus = Focus {
             events: candidate.events.clone(),
-            essential: essential.chain(steps.empty_calls()).map(order_of).collect(),
+            essential: essential.map(order_of).collect(),
+            empty: steps.empty_calls().map(order_of).collect(),
             deciding: near.map(|(spot, _)| order_of(spot.hit)).collect(),
         };
         let nodes = nodes_of(steps, decision.end);

@@ -34,6 +34,8 @@ pub(super) struct Group<'a> {
     pub(super) computes: bool,
     /// True if the caller is in another crate.
     pub(super) leaves_crate: bool,
+    /// True if the caller is itself a helper without an effect.
+    pub(super) is_detail: bool,
 }
 
 impl<'a> Group<'a> {
@@ -98,7 +100,7 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
     }
 
     /// `end` is the first hit after the `nodes`.
-    fn group(&self, first: &'a Hit, nodes: Vec<Node<'a>>, end: Option<&Hit>) -> Group<'a> {
+    fn group(&self, first: &'a Hit, mut nodes: Vec<Node<'a>>, end: Option<&Hit>) -> Group<'a> {
         let (matters, computes) = match self.sources.probe(first.probe).kind {
             Kind::Function { matters, computes, .. } => (matters, computes),
             _ => (false, true),
@@ -115,6 +117,7 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
             has_effect,
             computes,
             leaves_crate: false,
+            is_detail: false,
         };
         for node in &nodes {
             match node {
@@ -129,7 +132,14 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
                 Node::Return | Node::Gap(_) => {}
             }
         }
-        Group { nodes, has_effect: group.has_effect || group.assigns, ..group }
+        let has_effect = group.has_effect || group.assigns;
+        let is_function = matches!(self.sources.probe(first.probe).kind, Kind::Function { .. });
+        for node in &mut nodes {
+            if let Node::Call(inner) = node {
+                inner.is_detail = is_function && !has_effect;
+            }
+        }
+        Group { nodes, has_effect, ..group }
     }
 }
 

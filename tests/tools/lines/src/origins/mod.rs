@@ -17,7 +17,7 @@ pub(crate) mod wanted;
 use std::collections::BTreeSet;
 
 use plumbing::listing_request::Carrier;
-use probed::protocol::Point;
+use probed::protocol::{Part, Point};
 
 use self::slice::{From, Slice, conditions_behind};
 use self::steps::{Spot, Steps};
@@ -80,7 +80,9 @@ pub(crate) fn of<'r>(
             break;
         }
         let is_in_known_turn = origins.iter().any(|origin| origin.steps.turn() == turn);
-        if !has_room && !is_in_known_turn || !known.insert((turn, wanted.label.clone())) {
+        // In one sentence with a value of the decisive turn, another turn's value would seem to be read there too.
+        let is_welcome = if is_in_known_turn { !wanted.is_second_hand } else { has_room };
+        if !is_welcome || !known.insert((turn, wanted.label.clone())) {
             continue;
         }
         let lacking = recorded.lacking();
@@ -113,6 +115,7 @@ fn second_hand(recorded: &Recorded<'_>, steps: &Steps<'_>, slice: &Slice, wanted
     let mut further = wanted::of(recorded, steps, slice);
     further.retain(|it| it.inflow.distance <= if it.is_restored() { DISTANCE_MAX } else { SECOND_HAND_DISTANCE });
     for it in &mut further {
+        it.is_second_hand = true;
         it.inflow.distance =
             wanted.inflow.distance + if it.is_restored() { 1 } else { it.inflow.distance + SECOND_HAND };
     }
@@ -138,6 +141,12 @@ impl<'r> Origin<'r> {
         Vec::from_iter(clauses).join("; ") + ":"
     }
 
+    /// Returns a sentence for each value, with the write or send that it is about.
+    pub(crate) fn sentences(&self) -> impl Iterator<Item = (String, Spot)> {
+        let sentences = self.claims.iter().map(|Claim { subject, predicate }| format!("{subject} {}:", predicate[0]));
+        sentences.zip(self.targets.iter().copied())
+    }
+
     /// Adds the write or send of `wanted` at `target`, which has this `slice`. The turn `reader` has read it.
     fn add(&mut self, wanted: &Wanted, target: Spot, slice: &Slice, reader: &Steps<'_>, is_stall: bool) {
         let subject = format!("`{}` = {}", wanted.label, wanted.text);
@@ -145,7 +154,7 @@ impl<'r> Origin<'r> {
         if self.claims.len() == CLAIMS_MAX || is_repeated && self.targets.contains(&target) {
             return;
         }
-        let predicate = predicate(&wanted.inflow.from, self.steps.hits[target.hit].order);
+        let predicate = predicate(self.steps.sources, &wanted.inflow.from, self.steps.hits[target.hit].order);
         self.claims.push(Claim { subject, predicate });
         self.targets.push(target);
         self.context.extend(self.steps.empty_calls().map(Spot::of));
@@ -175,8 +184,13 @@ fn rewriting(sources: &Sources, label: &str, last: Point) -> String {
 }
 
 /// Says how a value has come `from` elsewhere. The hit with the order `shown` follows.
-fn predicate(from: &From, shown: u64) -> [String; 2] {
+fn predicate(sources: &Sources, from: &From, shown: u64) -> [String; 2] {
+    let is_of_element = |write: &Point| {
+        let named = sources.probe(write.probe).values().and_then(|(_, values)| values.get(write.position));
+        named.is_some_and(|named| named.place.part == Part::Collection)
+    };
     let ([singular, plural], rest) = match from {
+        From::Write { since, .. } if is_of_element(since) => (["was", "were"], "last changed here".to_owned()),
         From::Write { since, .. } if since.order == shown => (["was", "were"], "set here".to_owned()),
         From::Write { .. } => (["was", "were"], "passed to this thread earlier".to_owned()),
         From::Collection(_) => {

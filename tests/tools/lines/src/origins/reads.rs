@@ -16,8 +16,8 @@ use crate::source::file_number;
 
 /// The most characters of a value.
 const VALUE_CHARS_MAX: usize = 80;
-/// What is said about a value whose source has no row.
-pub(crate) const ELSEWHERE: &str = "comes from code that is not on this page";
+/// What is said about a value that cannot be followed to a row.
+pub(crate) const UNKNOWN: &str = "has no known writer";
 
 /// One execution of a line.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -90,9 +90,7 @@ impl<'e, 'r> Explainer<'e, 'r> {
                 }
                 self.sender(steps, spot).unwrap_or_else(|| self.writer(last, since))
             }
-            (Role::Inputs, _) => {
-                self.sender(steps, spot).unwrap_or_else(|| Provenance::without_target("has no known writer"))
-            }
+            (Role::Inputs, _) => self.sender(steps, spot).unwrap_or_else(|| Provenance::without_target(UNKNOWN)),
             // A variable that is set right after an event may be what that event has delivered.
             (Role::Locals, _) if spot.hit == 0 || steps.hits[spot.hit - 1].event != hit.event => {
                 self.sender(steps, spot)?
@@ -119,13 +117,13 @@ impl<'e, 'r> Explainer<'e, 'r> {
         let follow = || {
             let (source, target) = senders::writer_of(self.recorded, &wanted)?;
             let target = Execution::of(&source, target);
-            let [predicate, _] = predicate(from, target.order);
+            let [predicate, _] = predicate(steps.sources, from, target.order);
             Some(Provenance { predicate, target: Some(target) })
         };
         let From::Arrival(source) = from else { return follow() };
         let key = (source.moment.event, wanted.field.clone(), wanted.whole.clone());
-        let elsewhere = || Provenance::without_target(ELSEWHERE);
-        Some(self.senders.entry(key).or_insert_with(|| follow().unwrap_or_else(elsewhere)).clone())
+        let unknown = || Provenance::without_target(UNKNOWN);
+        Some(self.senders.entry(key).or_insert_with(|| follow().unwrap_or_else(unknown)).clone())
     }
 
     fn writer(&self, last: Point, since: Point) -> Provenance {
@@ -138,7 +136,7 @@ impl<'e, 'r> Explainer<'e, 'r> {
             ));
         };
         if !self.is_parameter(since) {
-            let [predicate, _] = predicate(&From::Write { last, since }, since.order);
+            let [predicate, _] = predicate(sources, &From::Write { last, since }, since.order);
             return Provenance { predicate, target: Some(self.execution_of(since)) };
         }
         // The parameters of a function have no line of their own.

@@ -66,10 +66,12 @@ fn entrance<'r>(recorded: &Recorded<'r>, from: &From) -> Option<(Steps<'r>, Spot
             let moment =
                 if matches!(carrier, Carrier::Request(_)) { recorded.behind_sending(*moment) } else { *moment };
             let steps = Steps::new(recorded.sources, recorded.trace(moment.turn)?);
-            let (statement, end) = steps.statement_before(moment.event)?;
-            let has_returned = matches!(carrier, Carrier::Reply(_)) && steps.hits[end - 1].is_return;
+            let end = steps.hits.partition_point(|hit| hit.event < moment.event);
+            let has_returned = matches!(carrier, Carrier::Reply(_)) && steps.hits[end.checked_sub(1)?].is_return;
             let result = (0..end).rfind(|hit| has_returned && steps.role(*hit) == Some(Role::Result));
-            Some((steps, Spot::of(result.unwrap_or(statement))))
+            // A handler that waits in its last statement begins no statement in the turn that replies.
+            let hit = result.or_else(|| Some(steps.statement_before(moment.event)?.0))?;
+            Some((steps, Spot::of(hit)))
         }
     }
 }

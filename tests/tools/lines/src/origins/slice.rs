@@ -17,7 +17,7 @@ use crate::recorded::Recorded;
 const COPY: u32 = 1;
 const OPERAND: u32 = 8;
 const RESULT: u32 = 6;
-/// The distance from a statement to a condition around it, to one that it only follows, and from that to the next.
+/// The distance from a statement to a condition around it or just before it, to an earlier one, and from that to the next.
 const ENCLOSING: u32 = 12;
 const PRECEDING: u32 = 26;
 const FURTHER: u32 = 3;
@@ -122,7 +122,7 @@ impl Slice {
 /// Returns the conditions that have led to `hit` as roots, beyond this `distance`.
 pub(crate) fn conditions_behind(steps: &Steps<'_>, hit: usize, distance: u32) -> Vec<(Spot, u32)> {
     let conditions = (0..).zip(steps.conditions_before(hit));
-    let further = |rank: u32, encloses| if encloses { ENCLOSING } else { PRECEDING } + rank * FURTHER;
+    let further = |rank: u32, encloses| if encloses || rank == 0 { ENCLOSING } else { PRECEDING } + rank * FURTHER;
     conditions.map(|(rank, (hit, encloses))| (Spot::of(hit), distance + further(rank, encloses))).collect()
 }
 

@@ -1,5 +1,6 @@
 //! Arranges the hits of a turn so that the inputs of any of them can be found.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use plumbing::listing_request::Turn;
@@ -123,21 +124,23 @@ impl<'r> Steps<'r> {
         }
     }
 
-    /// Returns the first statement of each function that is called for its effect, but only returns.
+    /// Returns one hit of each function that is called for its effect, but only returns.
     pub(crate) fn empty_calls(&self) -> impl Iterator<Item = usize> {
+        let mut known = BTreeSet::new();
+        let first_lines = self.calls.iter().filter_map(|call| self.first_line_if_empty(call.entry?));
+        first_lines.filter(move |hit| known.insert(self.hits[*hit].probe))
+    }
+
+    fn first_line_if_empty(&self, entry: usize) -> Option<usize> {
+        let Kind::Function { matters: true, .. } = self.probe(entry).kind else { return None };
         let does_nothing = |hit: &usize| match &self.probe(*hit).kind {
             Kind::Step { .. } | Kind::Outcome { remark: "does nothing" } => true,
             Kind::Values { role, .. } => matches!(role, Role::Parameters | Role::Result),
             _ => false,
         };
-        let entries = self.calls.iter().filter_map(|call| call.entry);
-        entries.filter(|entry| matches!(self.probe(*entry).kind, Kind::Function { matters: true, .. })).filter_map(
-            move |entry| {
-                let end = (entry + 1..self.hits.len()).find(|hit| !does_nothing(hit))?;
-                let is_empty = self.hits[end].is_return && self.hits[end].event == self.hits[entry].event;
-                (entry + 1..end).find(|hit| is_empty && self.role(*hit).is_none())
-            },
-        )
+        let end = (entry + 1..self.hits.len()).find(|hit| !does_nothing(hit))?;
+        let is_empty = self.hits[end].is_return && self.hits[end].event == self.hits[entry].event;
+        (entry + 1..end).find(|hit| is_empty && self.role(*hit).is_none())
     }
 
     /// Returns the bytes of the source that have computed the value at `spot`, or that its condition consists of.

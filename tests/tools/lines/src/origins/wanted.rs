@@ -1,7 +1,6 @@
 //! Decides which of the values from outside a turn are worth following, and in which order.
 
 use plumbing::listing_request::{Carrier, Question, Relevance};
-use probed::debug_text::Group;
 use probed::protocol::{Part, Point};
 
 use super::slice::{From, Inflow, Slice};
@@ -30,6 +29,8 @@ pub(crate) struct Wanted {
     pub(super) text: String,
     pub(super) whole: String,
     pub(super) field: Option<String>,
+    /// True if it is not the decisive turn that reads the value, but one of its origins.
+    pub(super) is_second_hand: bool,
 }
 
 /// Returns the inflows of `slice` that are worth following, the most important first.
@@ -58,7 +59,8 @@ pub(crate) fn of(recorded: &Recorded<'_>, steps: &Steps<'_>, slice: &Slice) -> V
         }
         let label = if steps.role(inflow.spot.hit) == Some(Role::Result) { "the result" } else { &named.label };
         let text = Length::Brief.value(&whole, VALUE_CHARS_MAX);
-        Some(Wanted { inflow: Inflow { distance, ..inflow.clone() }, label: label.to_owned(), text, whole, field })
+        let inflow = Inflow { distance, ..inflow.clone() };
+        Some(Wanted { inflow, label: label.to_owned(), text, whole, field, is_second_hand: false })
     });
     let mut wanted = Vec::from_iter(wanted);
     wanted.sort_by_key(|it| it.inflow.distance);
@@ -89,7 +91,7 @@ pub(crate) fn unexplained(steps: &Steps<'_>, slice: &Slice) -> Option<String> {
     slice.unexplained.iter().take_while(|(_, distance)| *distance <= UNEXPLAINED_DISTANCE).find_map(|(spot, _)| {
         let named = steps.named(*spot)?;
         // The parts of a struct have their own writers.
-        let text = steps.text(*spot).filter(|text| Group::of(text).is_none_or(|_| !text.contains(" { ")))?;
+        let text = steps.text(*spot).filter(|text| !text.contains(" { "))?;
         let text = Length::Brief.value(text, VALUE_CHARS_MAX);
         writers(steps.sources, named.place.fields.last()?).next()?;
         Some(format!("`{}` = {text} has no known writer.", named.label))

@@ -56,6 +56,11 @@ fn a_reply_is_followed_to_its_handler_and_from_there_to_the_request() {
 }
 
 #[test]
+fn a_reply_is_followed_to_a_handler_that_waits_in_its_last_statement() {
+    SAMPLE.run("waiting").at("result + 10").has(&["`result` = 70 comes from the reply to call 1", "unwrap_or(70)"]);
+}
+
+#[test]
 fn a_channel_value_is_followed_to_the_turn_that_has_sent_it() {
     let listing = SAMPLE.run("channel").at("keep(own.is_stale)");
     listing

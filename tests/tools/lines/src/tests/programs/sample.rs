@@ -6,7 +6,7 @@ use std::fmt::{self, Debug, Formatter};
 use std::mem;
 
 use labrpc::{Network, Service};
-use labsim::channel::{bounded, unbounded};
+use labsim::channel::{Receiver, bounded, unbounded};
 use labsim::node::Node;
 use labsim::sync::{Arc, Mutex};
 use labsim::thread;
@@ -21,6 +21,7 @@ pub fn run(name: &str) {
         "untraced" => untraced,
         "wait" => across_wait,
         "message" => message,
+        "waiting" => waiting_handler,
         "channel" => channel,
         "restart" => restart,
         "folding" => folding,
@@ -145,6 +146,23 @@ fn message() {
         keep(reply.0 + 6);
     });
     asker.join().unwrap();
+}
+
+fn wait_for(late: &Receiver<u64>) -> u64 {
+    late.recv_timeout(MILLISECOND).unwrap_or(70)
+}
+
+fn waiting_handler() {
+    let [client, server] = ["client", "server"].map(Node::new);
+    let network = Network::new();
+    let (_silent, late) = unbounded::<u64>();
+    network.serve(server, Service::new().method("Wait", move |(): ()| wait_for(&late)));
+    let end = network.end(client, server);
+    let waiter = client.spawn("waiter", move || {
+        let result: u64 = end.call("Wait", &()).unwrap();
+        keep(result + 10);
+    });
+    waiter.join().unwrap();
 }
 
 #[derive(Debug)]
