@@ -150,7 +150,8 @@ fn without_last_items(text: &str, chars: usize) -> Option<String> {
     if text.chars().nth(chars).is_none() {
         return Some(text.to_owned());
     }
-    let group = Group::of(text)?;
+    // Of a group that is already reduced to its changed items, nothing would remain.
+    let group = Group::of(text).filter(|group| group.items.first() != Some(&CUT))?;
     let ending_at = |last: usize| {
         let (key, value) = key_and_value(group.items[last]);
         let rest = (last + 1 < group.items.len()).then_some(CUT);
@@ -327,6 +328,8 @@ mod tests {
         let texts = ["{1: 100, 2: 200, 3: 300, 4: 400}", "{1: 100, 2: 201, 3: 300, 4: 400}"];
         assert_eq!(difference(texts, 20), ["{.., 2: 200, ..}", "{.., 2: 201, ..}"]);
         assert_eq!(difference(texts, 40), texts);
+        let [_, after] = difference(["{1: 1, 9: 9}", "{1: 1, 5: 18446744073709551615, 9: 9}"], 20);
+        assert!(after.contains("5: 1844"), "{after}");
     }
 
     proptest! {

@@ -78,7 +78,8 @@ fn effect_of(turn: &Examined<'_>, own_crate: Option<&str>) -> Vec<Spot> {
 /// Returns the lines that `part` shows. A condition counts once for each of its results.
 fn lines_in(sources: &Sources, part: &Part<'_>) -> Path {
     let rows = &part.section.rows;
-    let hits = part.trace.hits.iter().filter(|hit| rows.iter().any(|row| row.orders.contains(&hit.order)));
+    let orders = BTreeSet::from_iter(rows.iter().flat_map(|row| &row.orders));
+    let hits = part.trace.hits.iter().filter(|hit| orders.contains(&hit.order));
     let results = hits.map(|hit| (file_number(hit.probe), sources.probe(hit.probe).line, hit.holds));
     rows.iter().filter_map(Row::place).map(|(file, line)| (file, line, None)).chain(results).collect()
 }

@@ -38,7 +38,7 @@ use crate::recorded::{Recorded, settle};
 use crate::replay::Replay;
 use crate::source::Sources;
 
-/// Origins after the first are added only if the listing stays within this many lines.
+/// Origins are added only while the listing stays within this many lines, unless the first one is near.
 const LINES_WANTED: usize = 33;
 const ORIGINS_MAX: usize = 4;
 const VERBOSE_ORIGINS_MAX: usize = 12;
@@ -119,7 +119,8 @@ impl<'r> Lister<'_, 'r> {
         let lines_max = if self.choice.is_of_clients { text.lines().count() } else { LINES_WANTED };
         let unexplained = wanted::unexplained(&steps, &slice).map(|it| wrapped("", "  ", &it)).unwrap_or_default();
         let room = lines_max.saturating_sub(text.lines().count() + unexplained.lines().count());
-        text += &(self.printer.each(&self.fitted(&origins, room)) + &unexplained);
+        let fitted = self.fitted(&origins, room);
+        text += &(self.printer.each(&fitted) + &unexplained);
 
         let has_mark = relevance >= Relevance::Marked;
         let room = if has_mark { CLIENTS_LINES_MAX } else { UNMARKED_LINES_MAX }.saturating_sub(text.lines().count());
@@ -138,7 +139,7 @@ impl<'r> Lister<'_, 'r> {
             text += &self.printer.each(&excerpts);
             omitted -= excerpts.len();
         }
-        text += &omissions(omitted, &part.section.folded_functions);
+        text += &omissions(origins.len() - fitted.len(), omitted, &part.section.folded_functions);
         let further = origins.first().map(|origin| origin.steps.hits[origin.targets[0].hit].order);
         Some(text + &further.map(|order| next_step(request, order)).unwrap_or_default())
     }
@@ -147,7 +148,7 @@ impl<'r> Lister<'_, 'r> {
     fn call_text(&self, parts: Vec<Part<'r>>) -> Option<String> {
         let first_end = parts.iter().filter_map(|part| part.section.rows.last()?.orders.last().copied()).min()?;
         let folded = parts.iter().flat_map(|part| &part.section.folded_functions).copied().collect();
-        Some(self.printer.merged(&parts) + &omissions(0, &folded) + &next_step(self.recorded.request, first_end))
+        Some(self.printer.merged(&parts) + &omissions(0, 0, &folded) + &next_step(self.recorded.request, first_end))
     }
 
     /// Lists those of the `candidates` that have any rows. The first is the decisive turn.
@@ -232,15 +233,16 @@ impl<'r> Lister<'_, 'r> {
     }
 }
 
-/// Says how many `turns` are left out, and whose calls are folded.
-fn omissions(turns: usize, functions: &BTreeSet<&str>) -> String {
+/// Says how many `origins` and `turns` are left out, and whose calls are folded.
+fn omissions(origins: usize, turns: usize, functions: &BTreeSet<&str>) -> String {
     /// The most folded functions that are named.
     const NAMES_MAX: usize = 4;
     let mut names = Vec::from_iter(functions.iter().take(NAMES_MAX).map(|name| format!("`{name}`")));
     let others = functions.len() - names.len();
     names.extend((others > 0).then(|| format!("and {others} more")));
     let calls = (!names.is_empty()).then(|| format!("calls of {}", names.join(", ")));
-    let parts = Vec::from_iter((turns > 0).then(|| counted(turns, "related turn")).into_iter().chain(calls));
+    let counts = [(origins, "origin"), (turns, "related turn")].into_iter().filter(|(count, _)| *count > 0);
+    let parts = Vec::from_iter(counts.map(|(count, noun)| counted(count, noun)).chain(calls));
     if parts.is_empty() {
         String::new()
     } else {

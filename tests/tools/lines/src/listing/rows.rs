@@ -233,7 +233,11 @@ impl<'f, 's> Folder<'f, 's> {
         match probe.kind {
             // A closure that its own function calls, as through an iterator, is a part of that function.
             Kind::Closure { caller, is_one_line } if scope.callable == Some(in_same_file(call.first.probe, caller)) => {
-                if is_one_line && scope.rows.contains_key(&probe.line) {
+                if let Some(row) = scope.rows.get(&probe.line).filter(|_| is_one_line) {
+                    // The line that only defined the closure now runs it too.
+                    if let Content::Code { is_routine, .. } = &mut self.rows[*row].content {
+                        *is_routine = false;
+                    }
                     let has_row = |node: &&Node<'_>| !matches!(node, Node::Hit(hit) if self.is_of_step(hit));
                     for node in Vec::from_iter(call.nodes.iter().filter(has_row)) {
                         self.add_all(std::slice::from_ref(node), scope);

@@ -82,7 +82,10 @@ impl<'r> Section<'r> {
         let all = Folder::fold(steps.sources, folding, length, &nodes_of(steps, None)).rows;
         let row_of = |spot: &Spot| all.iter().position(|row| has(row, steps.hits[spot.hit].order, steps.line(*spot)));
         let mut chosen = BTreeSet::from_iter(targets.iter().filter_map(row_of));
-        for row in context.iter().filter_map(row_of) {
+        // A long loop has many spots on each of its lines.
+        let mut lines = BTreeSet::new();
+        let is_new = |spot: &&Spot| lines.insert((steps.hits[spot.hit].probe, steps.line(**spot)));
+        for row in context.iter().filter(is_new).filter_map(row_of) {
             let is_known = chosen.iter().any(|known| all[*known].place() == all[row].place());
             if chosen.len() < most && !is_known && !matches!(all[row].content, Content::Code { is_routine: true, .. }) {
                 chosen.insert(row);

@@ -44,6 +44,8 @@ pub(crate) struct Origin<'r> {
     pub(crate) steps: Steps<'r>,
     /// The distance of the first of those values.
     distance: u32,
+    /// True if those values are read by another origin.
+    is_second_hand: bool,
     claims: Vec<Claim>,
     /// The writes or sends of those values.
     pub(crate) targets: Vec<Spot>,
@@ -93,7 +95,8 @@ pub(crate) fn of<'r>(
         // A service need not know how Raft has passed on an entry.
         let is_from_below =
             matches!(wanted.inflow.from, From::Arrival(_)) && source.crate_of(target.hit) != steps.crate_of(0);
-        let position = origins.iter().position(|origin| origin.steps.turn() == source.turn());
+        let is_alike = |origin: &Origin<'_>| origin.is_second_hand == wanted.is_second_hand;
+        let position = origins.iter().position(|origin| origin.steps.turn() == source.turn() && is_alike(origin));
         if is_from_below || source.turn() == steps.turn() || position.is_none() && !has_room {
             continue;
         }
@@ -102,7 +105,7 @@ pub(crate) fn of<'r>(
         let slice = Slice::of(recorded, &source, &roots);
         due.extend(second_hand(recorded, &source, &slice, &wanted));
         let position = position.unwrap_or_else(|| {
-            origins.push(Origin::new(source, wanted.inflow.distance));
+            origins.push(Origin::new(source, &wanted));
             origins.len() - 1
         });
         origins[position].add(&wanted, target, &slice, steps, is_stall);
@@ -123,8 +126,16 @@ fn second_hand(recorded: &Recorded<'_>, steps: &Steps<'_>, slice: &Slice, wanted
 }
 
 impl<'r> Origin<'r> {
-    fn new(steps: Steps<'r>, distance: u32) -> Self {
-        Self { steps, distance, claims: Vec::new(), targets: Vec::new(), context: Vec::new(), remarks: Vec::new() }
+    fn new(steps: Steps<'r>, first: &Wanted) -> Self {
+        Self {
+            steps,
+            distance: first.inflow.distance,
+            is_second_hand: first.is_second_hand,
+            claims: Vec::new(),
+            targets: Vec::new(),
+            context: Vec::new(),
+            remarks: Vec::new(),
+        }
     }
 
     /// Returns true if the last lines of the decisive turn use the origin's value almost directly.

@@ -16,8 +16,9 @@ use crate::source::file_number;
 
 /// The most characters of a value.
 const VALUE_CHARS_MAX: usize = 80;
-/// What is said about a value that cannot be followed to a row.
-pub(crate) const UNKNOWN: &str = "has no known writer";
+/// What is said about a value whose source has no row, and about one whose source is not known.
+pub(crate) const ELSEWHERE: &str = "comes from code that is not on this page";
+const UNKNOWN: &str = "has no known writer";
 
 /// One execution of a line.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -122,7 +123,8 @@ impl<'e, 'r> Explainer<'e, 'r> {
         };
         let From::Arrival(source) = from else { return follow() };
         let key = (source.moment.event, wanted.field.clone(), wanted.whole.clone());
-        let unknown = || Provenance::without_target(UNKNOWN);
+        let is_kept = self.recorded.trace(source.moment.turn).is_some();
+        let unknown = || Provenance::without_target(if is_kept { UNKNOWN } else { ELSEWHERE });
         Some(self.senders.entry(key).or_insert_with(|| follow().unwrap_or_else(unknown)).clone())
     }
 

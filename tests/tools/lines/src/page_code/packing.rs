@@ -11,7 +11,7 @@ use crate::layout::seconds;
 use crate::listing::outline::{Outline, all_rows, heading_of};
 use crate::listing::rows::{Content, Row};
 use crate::notes::Length;
-use crate::origins::reads::{Execution, Explainer, Read, UNKNOWN};
+use crate::origins::reads::{ELSEWHERE, Execution, Explainer, Read};
 use crate::origins::steps::{Spot, Steps};
 use crate::recorded::Recorded;
 
@@ -234,7 +234,7 @@ impl Packer {
         let Read { label, text, provenance, rewrite } = read;
         let target = provenance.target.and_then(|target| self.row_of(target));
         let is_lost = provenance.target.is_some() && target.is_none();
-        let predicate = if is_lost { UNKNOWN } else { &provenance.predicate };
+        let predicate = if is_lost { ELSEWHERE } else { &provenance.predicate };
         let mut packed = Vec::from([&*label, &text, predicate].map(|text| Value::from(self.texts.number_of(text))));
         packed.push(target.map(link).into());
         if let Some((sentence, row)) = rewrite.and_then(|(sentence, write)| Some((sentence, self.row_of(write)?))) {

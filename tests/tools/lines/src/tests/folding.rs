@@ -33,3 +33,8 @@ fn a_function_that_should_have_an_effect_but_only_returns_is_not_folded() {
     let listing = SAMPLE.run("stub").at("guard.term = 60");
     listing.has(&["guard.save()", "| Ok(())", "guard.compact()", "does nothing", "Folded", "`advance`"]);
 }
+
+#[test]
+fn the_line_that_defines_a_closure_is_shown_only_if_the_closure_runs() {
+    SAMPLE.run("closure").at("filter(is_large)").has(&["let is_large", "81 > 80: yes"]).lacks("_unused");
+}

@@ -32,6 +32,7 @@ pub fn run(name: &str) {
         "unusual" => unusual,
         "default" => derived_default,
         "crash" => crash,
+        "closure" => named_closure,
         "stub" => with_stub,
         "unwritable" => unwritable,
         _ => long_log,
@@ -298,6 +299,12 @@ fn with_stub() {
     guard.compact();
     guard.term = 60;
     folding();
+}
+
+fn named_closure() {
+    let is_large = |number: &u64| *number > 80;
+    let _unused = |number: u64| number;
+    keep([81].into_iter().filter(is_large).count());
 }
 
 fn crash() {

@@ -76,12 +76,12 @@ impl Field {
         }
     }
 
-    /// Returns a word that most programs have in their name for this field.
-    pub(super) fn word(self) -> &'static str {
+    /// Returns a word that most programs have in their name for this field. Too many fields are named after the log.
+    pub(super) fn word(self) -> Option<&'static str> {
         match self {
-            Self::RemovedEntries | Self::AddedEntries => "log",
-            Self::MatchIndex(_) => "match",
-            other => other.event_kind(),
+            Self::RemovedEntries | Self::AddedEntries => None,
+            Self::MatchIndex(_) => Some("match"),
+            other => Some(other.event_kind()),
         }
     }
 

@@ -96,7 +96,7 @@ impl Change {
 
     /// Returns a word in the usual names of the field, unless the change is about a warning.
     pub(crate) fn field_word(&self) -> Option<&'static str> {
-        self.is_of_failure.then(|| self.field.word())
+        self.field.word().filter(|_| self.is_of_failure)
     }
 
     /// Moves the mark of `report` from the critical section of this change to `statement`. The story keeps the lines
