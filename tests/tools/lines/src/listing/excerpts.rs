@@ -1,5 +1,5 @@
-//! Lists the main lines of a failure's other turns. They are needed if the report marks no turn, and if clients have got
-//! wrong results, which only several turns explain together.
+//! Lists the main lines of a failure's other turns. They are needed if the report marks no turn, if no value leads to
+//! another turn, and if clients have got wrong results, which only several turns explain together.
 
 use std::collections::BTreeSet;
 
@@ -15,8 +15,7 @@ use crate::origins::steps::{Spot, Steps};
 use crate::probe::Kind;
 use crate::source::{Sources, file_number};
 
-/// The fewest rows that are worth a heading, and the most rows of one turn.
-const ROWS_MIN: usize = 2;
+/// The most rows of one turn.
 const ROWS_MAX: usize = 10;
 
 /// Returns excerpts of `turns` that take at most `room` lines. Each has the effect of its turn, and other lines only if no
@@ -33,8 +32,7 @@ pub(super) fn of<'r>(
     let new_lines = |turn: &Examined<'r>, shown: &BTreeSet<_>| {
         let Examined { steps, slice, own_work, .. } = turn;
         let statements = (0..steps.hits.len()).rev().filter(|hit| matches!(steps.probe(*hit).kind, Kind::Step { .. }));
-        let mut spots = Vec::from_iter(steps.empty_calls().map(Spot::of));
-        spots.extend(slice.nearest_lines(steps));
+        let mut spots = slice.nearest_lines(steps);
         spots.extend(statements.map(Spot::of));
         spots.retain(|spot| own_work[spot.hit] && steps.crate_of(spot.hit) == own_crate);
         spots.retain(|spot| !shown.contains(&line_of(steps, *spot)));
@@ -54,7 +52,7 @@ pub(super) fn of<'r>(
         }
         let excerpt = Part { section: Section::of_spots(&steps, &effect, &spots, ROWS_MAX, printer.length), ..part };
         let lines = printer.merged(std::slice::from_ref(&excerpt)).lines().count();
-        if excerpt.section.rows.len() >= ROWS_MIN && lines <= room {
+        if (1..=room).contains(&lines) {
             room -= lines;
             shown.extend(lines_in(printer.recorded.sources, &excerpt));
             excerpts.push(excerpt);
@@ -65,14 +63,16 @@ pub(super) fn of<'r>(
 }
 
 /// Returns the last change of a turn that the story cites, and the condition that has led to it. If the same lines run
-/// twice, the second time may be the fault.
+/// twice, the second time may be the fault. Also returns the calls of any turn that should have an effect, but lack one.
 fn effect_of(turn: &Examined<'_>, own_crate: Option<&str>) -> Vec<Spot> {
     let Examined { steps, own_work, relevance, .. } = turn;
-    let is_told = |hit: &usize| *relevance >= Relevance::Cited && steps.crate_of(*hit) == own_crate;
-    let Some(change) = changes_of(steps, own_work).rfind(is_told) else { return Vec::new() };
-    let mut conditions = steps.conditions_before(change).into_iter().map(|(hit, _)| hit);
-    let condition = conditions.next().filter(|hit| steps.call_of(*hit) == steps.call_of(change));
-    [change].into_iter().chain(condition).map(Spot::of).collect()
+    let is_own = |hit: &usize| steps.crate_of(*hit) == own_crate;
+    let change = changes_of(steps, own_work).rfind(is_own).filter(|_| *relevance >= Relevance::Cited);
+    let condition = change.and_then(|change| {
+        let (condition, _) = *steps.conditions_before(change).first()?;
+        (steps.call_of(condition) == steps.call_of(change)).then_some(condition)
+    });
+    steps.empty_calls().filter(is_own).chain(change).chain(condition).map(Spot::of).collect()
 }
 
 /// Returns the lines that `part` shows. A condition counts once for each of its results.

@@ -45,9 +45,8 @@ const VERBOSE_ORIGINS_MAX: usize = 12;
 /// The most rows of the first origin, and of each other one.
 const ORIGIN_ROWS: [usize; 2] = [4, 2];
 const VERBOSE_ORIGIN_ROWS: usize = 8;
-/// The most lines of a listing with excerpts of other turns, if clients have got wrong results or no turn is marked.
-const CLIENTS_LINES_MAX: usize = 46;
-const UNMARKED_LINES_MAX: usize = 70;
+/// The most lines of a listing with excerpts, if the failure may be explained by any of its turns.
+const UNCERTAIN_LINES_MAX: usize = 70;
 
 pub(crate) struct Lister<'l, 'r> {
     recorded: &'l Recorded<'r>,
@@ -122,14 +121,16 @@ impl<'r> Lister<'_, 'r> {
         let fitted = self.fitted(&origins, room);
         text += &(self.printer.each(&fitted) + &unexplained);
 
-        let has_mark = relevance >= Relevance::Marked;
-        let room = if has_mark { CLIENTS_LINES_MAX } else { UNMARKED_LINES_MAX }.saturating_sub(text.lines().count());
+        let is_uncertain = self.choice.is_of_clients || relevance < Relevance::Marked;
+        // The excerpts begin with an empty line and a heading.
+        let room =
+            if is_uncertain { UNCERTAIN_LINES_MAX } else { LINES_WANTED - 2 }.saturating_sub(text.lines().count());
         let mut omitted = candidates.len() - 1;
         if request.is_verbose && omitted > 0 {
             let others = Vec::from_iter(turns.map(|it| it.part));
             text += &format!("\nThe other turns that the report is about:\n{}", self.printer.merged(&others));
             omitted = 0;
-        } else if self.choice.is_of_clients || !has_mark {
+        } else if is_uncertain || origins.is_empty() {
             let excerpts = excerpts::of(&self.printer, &part, turns, room);
             text.extend(
                 excerpts

@@ -123,7 +123,8 @@ impl Slice {
 pub(crate) fn conditions_behind(steps: &Steps<'_>, hit: usize, distance: u32) -> Vec<(Spot, u32)> {
     let conditions = (0..).zip(steps.conditions_before(hit));
     let further = |rank: u32, encloses| if encloses || rank == 0 { ENCLOSING } else { PRECEDING } + rank * FURTHER;
-    conditions.map(|(rank, (hit, encloses))| (Spot::of(hit), distance + further(rank, encloses))).collect()
+    let conditions = conditions.map(|(rank, (hit, encloses))| (Spot::of(hit), distance + further(rank, encloses)));
+    conditions.chain(steps.outer_statements(hit).map(|outer| (Spot::of(outer), distance + ENCLOSING))).collect()
 }
 
 impl Search<'_, '_> {

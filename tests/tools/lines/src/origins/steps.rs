@@ -219,6 +219,19 @@ impl<'r> Steps<'r> {
         self.call_of[hit]
     }
 
+    /// Returns the statements around that of `hit`, such as a `match`, whose beginnings have led to it.
+    pub(crate) fn outer_statements(&self, hit: usize) -> impl Iterator<Item = usize> {
+        let mut inner = self.probe(self.statement_of(hit).unwrap_or(hit)).code.clone();
+        self.earlier_in_call(hit).filter(move |earlier| {
+            let Probe { kind, code, .. } = self.probe(*earlier);
+            let is_outer = matches!(kind, Kind::Step { .. }) && code.start < inner.start && inner.end <= code.end;
+            if is_outer {
+                inner = code.clone();
+            }
+            is_outer
+        })
+    }
+
     /// Returns the conditions before `hit` in its call and in the callers, the latest first. Each has true if it belongs
     /// to a statement that is still running.
     pub(crate) fn conditions_before(&self, mut hit: usize) -> Vec<(usize, bool)> {

@@ -38,3 +38,8 @@ fn a_function_that_should_have_an_effect_but_only_returns_is_not_folded() {
 fn the_line_that_defines_a_closure_is_shown_only_if_the_closure_runs() {
     SAMPLE.run("closure").at("filter(is_large)").has(&["let is_large", "81 > 80: yes"]).lacks("_unused");
 }
+
+#[test]
+fn a_helper_that_has_chosen_the_arm_of_the_marked_line_is_not_folded() {
+    SAMPLE.run("stub").at("guard.term = 60").has(&["match guard.lag()", "- self.term", "returns 59"]);
+}

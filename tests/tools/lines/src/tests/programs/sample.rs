@@ -284,6 +284,10 @@ impl State {
 
     fn compact(&mut self) {}
 
+    fn lag(&self) -> u64 {
+        self.log.len() as u64 - self.term
+    }
+
     fn advance(&mut self) {
         self.commit = self.log.len() as u64;
     }
@@ -297,7 +301,12 @@ fn with_stub() {
     guard.log = vec![3; 60];
     guard.advance();
     guard.compact();
-    guard.term = 60;
+    match guard.lag() {
+        0 => {}
+        _ => {
+            guard.term = 60;
+        }
+    }
     folding();
 }
 
