@@ -307,8 +307,8 @@ fn a_match_index_is_not_compared_with_its_value_before_a_crash() {
     ["crash", "restart", "boot"].into_iter().for_each(|kind| _ = written.add(0, kind, 0, &[]));
     progress(&mut written, 0, 9, 0);
     let story = end(written, 0, 0, &finding(Code::MatchIndexTooHigh, 0).peer(S1));
-    let changes = Vec::from_iter(texts(&story).into_iter().filter(|text| text.contains("sets its match index")));
-    assert_eq!(changes, ["S0 sets its match index for S1 to 0"]);
+    let changes = Vec::from_iter(texts(&story).into_iter().filter(|text| text.contains("match index for")));
+    assert_eq!(changes, ["S0's match index for S1 is now 0"]);
 }
 
 #[test]

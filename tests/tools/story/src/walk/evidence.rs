@@ -324,8 +324,12 @@ impl<'a> Walk<'a> {
         // Skip the initialization if a later change is shown, because that line already states the previous value.
         for (_, pair) in changes.take(2).enumerate().filter(|(age, pair)| *age == 0 || pair[0].1.is_some()) {
             let (event, now) = (pair[1].0, pair[1].1.unwrap_or_default());
-            let before = pair[0].1.map_or(String::new(), |before| format!(" from {before}"));
-            self.tell(Evidence, event, format!("{leader} sets its {name} for {peer}{before} to {now}"));
+            // A view shows these indexes only in a leader, so a new leader may have kept an old one.
+            let text = match pair[0].1 {
+                Some(before) => format!("{leader} sets its {name} for {peer} from {before} to {now}"),
+                None => format!("{leader}'s {name} for {peer} is now {now}"),
+            };
+            self.tell(Evidence, event, text);
             self.show(Evidence, self.trace.trigger(event).filter(is!(Deliver(reply) if reply.from == peer)));
         }
     }
