@@ -19,6 +19,8 @@ impl Origin {
     pub const SECTION: &str = "in the critical section that begins here";
     /// The label of the code after which a server has sent no further request.
     pub(crate) const LAST_REQUEST: &str = "this leads to the last request";
+    /// The label of the last wait for input in a thread that has exited.
+    pub(crate) const LAST_INPUT: &str = "the thread exits without coming back to this line";
 
     /// Creates an origin at `place`.
     pub fn start(place: &str, label: impl Into<String>, event: Option<u64>) -> Self {

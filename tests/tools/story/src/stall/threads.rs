@@ -53,7 +53,7 @@ impl<'a> Stall<'a> {
             // Mark the last wait for input, which is in the loop that ended. The very last event may be in a helper.
             let input =
                 thread.iter().rfind(|it| it.is_input() && it.is_in_raft() == step.is_in_raft()).unwrap_or(&step);
-            let mark = self.mark(input, "the thread exits without coming back to this line");
+            let mark = self.mark(input, crate::Origin::LAST_INPUT);
             return Some(Clue { mark, ..self.clue(rank, step, format!("{who} exits"), "").at(end) });
         }
         if step.does(Request) {

@@ -9,7 +9,7 @@ use super::Turns;
 use crate::events::Action::{Encode, Load, Lock, Put, Spawn, Take};
 use crate::events::What::{
     self, Apply, Boot, Call, Compact, Deliver, End, Flow, Installed, Invoke, Kill, NoReply, Probe, Restart, Return,
-    ThreadBegin, Timer, Waits, Write,
+    ThreadBegin, ThreadEnd, Timer, Write,
 };
 use crate::events::{Body, Event, Key, Trace, Wait, topology};
 use crate::facts::{Model, Run};
@@ -41,7 +41,8 @@ impl Turns<'_> {
         if let Some(marked) = marked {
             chooser.add_with_calls(&run, marked, Relevance::Marked);
         }
-        if let Some(marked) = marked.filter(|_| origin.is_some_and(|origin| origin.label == Origin::LAST_REQUEST)) {
+        let has_stopped = origin.is_some_and(|it| [Origin::LAST_REQUEST, Origin::LAST_INPUT].contains(&&*it.label));
+        if let Some(marked) = marked.filter(|_| has_stopped) {
             chooser.add_last_turn(&run, marked);
         }
         // Any thread may happen to notice that something is missing, or that a history is not linearizable.
@@ -95,9 +96,10 @@ impl<'a> Chooser<'a> {
     /// Adds the last whole turn of the thread of `marked`, if that is a later one.
     fn add_last_turn(&mut self, run: &Run<'a>, marked: Event<'a>) {
         let mut later = self.trace.of_thread(marked.thread, marked.number..run.end.number).rev();
-        let wait = later.find(is!(Waits(wait) if wait != Wait::Lock));
-        if let Some(wait) = wait.filter(|wait| !self.is_same_turn(wait, marked)) {
-            self.add(wait, Relevance::Stalled);
+        let end =
+            later.find(|event| matches!(event.what, ThreadEnd) || event.wait().is_some_and(|it| it != Wait::Lock));
+        if let Some(end) = end.filter(|end| !self.is_same_turn(end, marked)) {
+            self.add(end, Relevance::Stalled);
         }
     }
 

@@ -168,3 +168,12 @@ fn the_second_execution_after_a_snapshot_without_duplicates_is_listed() {
     };
     with_bug("service", &changes, check, "duplicates-not-saved");
 }
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn a_thread_that_has_exited_is_listed_in_its_last_turn() {
+    let changes = [["lib.rs", "Timeout(_) if self.state.lock().killed => return,", "Timeout(_) if true => return,"]];
+    let check =
+        |lab: &Lab| lab.run("why swarm_2c --seed 1 --lines").has(&["in its last turn"]).has(&["if true => return"]);
+    with_bug("raft", &changes, check, "exited-applier");
+}
