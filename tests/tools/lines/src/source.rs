@@ -8,7 +8,7 @@ use plumbing::build_output::normalized;
 use probed::protocol::{Point, TypeDefinition, probe_number, probe_position};
 
 use crate::insertion::{self, Edit};
-use crate::probe::{Index, Probe};
+use crate::probe::{Index, Named, Probe};
 
 /// The student's files. A probe's number consists of its file's position here, and of its [`Index`].
 #[derive(Clone)]
@@ -71,8 +71,12 @@ impl Sources {
     }
 
     pub(crate) fn line_of_write(&self, point: Point) -> usize {
-        let probe = self.probe(point.probe);
-        probe.values().and_then(|(_, values)| values.get(point.position)?.line).unwrap_or(probe.line)
+        self.written(point).and_then(|named| named.line).unwrap_or(self.probe(point.probe).line)
+    }
+
+    /// Returns the expression that the write at `point` has changed.
+    pub(crate) fn written(&self, point: Point) -> Option<&Named> {
+        self.probe(point.probe).values()?.1.get(point.position)
     }
 
     /// Returns the position of the file and the line at a `place` such as `raft/src/lib.rs:12:5`.

@@ -76,14 +76,20 @@ impl Inserter<'_> {
         let is_trivial = name == "fmt" || variables::is_accessor(body);
         let matters =
             name != "fmt" && (!has_result || variables::takes_mutable(signature) || variables::builds_struct(body));
-        self.enter(start, Kind::Function { name, matters, computes: !is_trivial }, &whole);
-
         let parameters = signature.inputs.iter().filter_map(|input| match input {
             FnArg::Typed(typed) if typed.attrs.is_empty() => Some(&*typed.pat),
             _ => None,
         });
         self.variables.clear();
         let parameters = self.bind(parameters, &header);
+        let receiver = signature
+            .receiver()
+            .filter(|it| matches!(it.kind, syn::ReceiverKind::Reference(..)))
+            .map(|_| "self".to_owned());
+        let arguments = receiver.into_iter().chain(parameters.values.iter().map(|it| it.label.clone()));
+        let defines_macro = self.text[whole.bytes.clone()].contains("macro_rules!");
+        let arguments = arguments.filter(|_| !defines_macro).collect();
+        self.enter(start, Kind::Function { name, arguments, matters, computes: !is_trivial }, &whole);
         self.report_values(start, Role::Parameters, parameters, &header);
         if body.stmts.is_empty() {
             self.report(start, Kind::Outcome { remark: "does nothing" }, &header);

@@ -37,6 +37,8 @@ pub(super) struct Decision {
     /// In an endless loop, the hits that begin the iterations that are shown, and the first hit that is not shown.
     pub(super) iterations: Vec<usize>,
     pub(super) end: Option<usize>,
+    /// True if the turn ends normally, and no line is marked, or only the one at which the thread waits.
+    pub(super) is_inconclusive: bool,
 }
 
 /// Returns the turns that have any hits, in descending order of importance.
@@ -115,7 +117,7 @@ impl Decision {
                     .into_iter()
                     .chain(latest_roots(steps, |hit| own_work[hit]))
                     .collect();
-                Self { mark: marked, roots, ..Self::default() }
+                Self { mark: marked, roots, is_inconclusive: !is_panic(recorded), ..Self::default() }
             }
         }
     }
@@ -125,6 +127,7 @@ impl Decision {
     pub(super) fn mark_condition(&mut self, steps: &Steps<'_>, root: Option<Spot>) {
         let mut candidates = root.map(|root| root.hit).into_iter().chain((0..steps.hits.len()).rev());
         self.mark = candidates.find(|hit| steps.is_condition(*hit)).map(|hit| (hit, steps.probe(hit).line));
+        self.is_inconclusive = self.mark.is_none();
     }
 
     fn at(recorded: &Recorded<'_>, steps: &Steps<'_>, hit: usize, line: usize) -> Self {
@@ -170,7 +173,7 @@ impl Decision {
         let first_iteration = shown[0]..shown.get(1).copied().unwrap_or(steps.hits.len());
         let roots =
             first_iteration.filter(|hit| steps.is_condition(*hit)).take(ROOTS_MAX).map(|hit| (Spot::of(hit), 0));
-        Self { mark: Some((shown[0], line)), roots: roots.collect(), iterations: shown, end }
+        Self { mark: Some((shown[0], line)), roots: roots.collect(), iterations: shown, end, ..Self::default() }
     }
 }
 

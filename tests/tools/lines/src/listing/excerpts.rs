@@ -1,4 +1,4 @@
-//! Lists the main lines of a failure's other turns. They are needed if the report marks no turn, if no value leads to
+//! Lists the main lines of a failure's other turns. They are needed if no line is known to decide, if no value leads to
 //! another turn, and if clients have got wrong results, which only several turns explain together.
 
 use std::collections::BTreeSet;
@@ -19,15 +19,15 @@ use crate::source::{Sources, file_number};
 const ROWS_MAX: usize = 10;
 
 /// Returns excerpts of `turns` that take at most `room` lines. Each has the effect of its turn, and other lines only if no
-/// earlier excerpt has them, nor `decisive`.
+/// earlier excerpt has them, nor one of the parts that are `listed`. The first of those is the decisive turn.
 pub(super) fn of<'r>(
     printer: &Printer<'_, 'r>,
-    decisive: &Part<'r>,
+    listed: &[&Part<'r>],
     turns: impl Iterator<Item = Examined<'r>>,
     mut room: usize,
 ) -> Vec<Part<'r>> {
-    let own_crate = printer.recorded.sources.file_of(decisive.trace.hits.first[0].probe).crate_folder();
-    let mut shown = lines_in(printer.recorded.sources, decisive);
+    let own_crate = printer.recorded.sources.file_of(listed[0].trace.hits.first[0].probe).crate_folder();
+    let mut shown = Path::from_iter(listed.iter().flat_map(|part| lines_in(printer.recorded.sources, part)));
     let mut excerpts = Vec::new();
     let new_lines = |turn: &Examined<'r>, shown: &BTreeSet<_>| {
         let Examined { steps, slice, own_work, .. } = turn;
@@ -63,7 +63,7 @@ pub(super) fn of<'r>(
 }
 
 /// Returns the last change of a turn that the story cites, and the condition that has led to it. If the same lines run
-/// twice, the second time may be the fault. Also returns the calls of any turn that should have an effect, but lack one.
+/// twice, the second time may be the fault.
 fn effect_of(turn: &Examined<'_>, own_crate: Option<&str>) -> Vec<Spot> {
     let Examined { steps, own_work, relevance, .. } = turn;
     let is_own = |hit: &usize| steps.crate_of(*hit) == own_crate;
@@ -72,7 +72,7 @@ fn effect_of(turn: &Examined<'_>, own_crate: Option<&str>) -> Vec<Spot> {
         let (condition, _) = *steps.conditions_before(change).first()?;
         (steps.call_of(condition) == steps.call_of(change)).then_some(condition)
     });
-    steps.empty_calls().filter(is_own).chain(change).chain(condition).map(Spot::of).collect()
+    change.into_iter().chain(condition).map(Spot::of).collect()
 }
 
 /// Returns the lines that `part` shows. A condition counts once for each of its results.

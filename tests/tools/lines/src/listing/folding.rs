@@ -36,8 +36,8 @@ pub(super) struct Focus {
     pub(super) essential: BTreeSet<u64>,
     /// The orders of the hits that those depend on.
     pub(super) deciding: BTreeSet<u64>,
-    /// The orders of the hits in functions that should have an effect, but only return.
-    pub(super) empty: BTreeSet<u64>,
+    /// The orders of the hits in functions that return without using their arguments.
+    pub(super) stubs: BTreeSet<u64>,
 }
 
 pub(super) struct Folding<'f> {
@@ -88,7 +88,7 @@ impl Folding<'_> {
 
     /// Returns true if a helper is shown below its call.
     pub(super) fn is_worth_showing(&self, call: &Group<'_>) -> bool {
-        let is_in_focus = has_any(call, &self.focus.essential) || has_any(call, &self.focus.empty);
+        let is_in_focus = has_any(call, &self.focus.essential) || has_any(call, &self.focus.stubs);
         if self.shows_all() || call.last_event.is_none() || is_in_focus {
             return true;
         }

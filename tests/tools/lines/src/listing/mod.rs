@@ -6,6 +6,7 @@
 //! | `tree.rs` | Groups a turn's hits into calls and iterations |
 //! | `rows.rs`, `folding.rs` | Turn those into rows, and fold what would only repeat or distract |
 //! | `sections.rs` | Fits the rows of a turn or an origin into their room |
+//! | `stubs.rs` | Adds the calls in other turns that ignore their arguments |
 //! | `excerpts.rs` | Adds lines of other turns, if one turn is not enough |
 //! | `text.rs` | Formats them |
 //! | `outline.rs` | Gives the same choices and rows to the run page |
@@ -16,6 +17,7 @@ mod folding;
 pub(crate) mod outline;
 pub(crate) mod rows;
 mod sections;
+mod stubs;
 mod text;
 mod tree;
 
@@ -47,6 +49,7 @@ const ORIGIN_ROWS: [usize; 2] = [4, 2];
 const VERBOSE_ORIGIN_ROWS: usize = 8;
 /// The most lines of a listing with excerpts, if the failure may be explained by any of its turns.
 const UNCERTAIN_LINES_MAX: usize = 70;
+const EXCERPTS_HEADING: &str = "\nSelected lines from other turns of the story (lines in between are omitted):";
 
 pub(crate) struct Lister<'l, 'r> {
     recorded: &'l Recorded<'r>,
@@ -99,6 +102,14 @@ struct Examined<'r> {
     /// For each hit, whether the turn is listed for it.
     own_work: Vec<bool>,
     relevance: Relevance,
+    /// True if no line of the turn is known to decide anything.
+    is_inconclusive: bool,
+}
+
+/// The most lines that a listing may have after each of its optional parts is added.
+struct Limits {
+    with_origins: usize,
+    with_excerpts: usize,
 }
 
 impl<'r> Lister<'_, 'r> {
@@ -111,38 +122,50 @@ impl<'r> Lister<'_, 'r> {
         }
         let decisive = turns.next()?;
         let origins = self.origins(&decisive);
-        let Examined { part, steps, slice, relevance, .. } = decisive;
-        let mut text = self.printer.merged(std::slice::from_ref(&part));
+        let mut text = self.printer.merged(std::slice::from_ref(&decisive.part));
 
-        // Wrong results need room for the excerpts, which tell more than distant origins.
-        let lines_max = if self.choice.is_of_clients { text.lines().count() } else { LINES_WANTED };
-        let unexplained = wanted::unexplained(&steps, &slice).map(|it| wrapped("", "  ", &it)).unwrap_or_default();
-        let room = lines_max.saturating_sub(text.lines().count() + unexplained.lines().count());
-        let fitted = self.fitted(&origins, room);
-        text += &(self.printer.each(&fitted) + &unexplained);
+        let others = Vec::from_iter(candidates.iter().map(|it| Steps::new(self.recorded.sources, it.trace)));
+        let searched = origins.iter().map(|origin| &origin.steps).chain(&others);
+        let stubs = stubs::of(&self.printer, &decisive.part.section, searched);
+        let unexplained = wanted::unexplained(&decisive.steps, &decisive.slice);
+        let after_origins =
+            unexplained.map(|it| wrapped("", "  ", &it)).unwrap_or_default() + &self.printer.each(&stubs);
 
-        let is_uncertain = self.choice.is_of_clients || relevance < Relevance::Marked;
-        // The excerpts begin with an empty line and a heading.
-        let room =
-            if is_uncertain { UNCERTAIN_LINES_MAX } else { LINES_WANTED - 2 }.saturating_sub(text.lines().count());
-        let mut omitted = candidates.len() - 1;
+        let limits = self.limits(&decisive, &origins);
+        let used = text.lines().count() + after_origins.lines().count();
+        let fitted = self.fitted(&origins, limits.with_origins.saturating_sub(used));
+        text += &(self.printer.each(&fitted) + &after_origins);
+
+        // A turn that only returns has no line to show.
+        let mut omitted = others.iter().filter(|steps| steps.hits.iter().any(|hit| !hit.is_return)).count() - 1;
         if request.is_verbose && omitted > 0 {
             let others = Vec::from_iter(turns.map(|it| it.part));
             text += &format!("\nThe other turns that the report is about:\n{}", self.printer.merged(&others));
             omitted = 0;
-        } else if is_uncertain || origins.is_empty() {
-            let excerpts = excerpts::of(&self.printer, &part, turns, room);
-            text.extend(
-                excerpts
-                    .first()
-                    .map(|_| "\nSelected lines from other turns of the story (lines in between are omitted):"),
-            );
+        } else if limits.with_excerpts > 0 {
+            let room = limits.with_excerpts.saturating_sub(text.lines().count() + EXCERPTS_HEADING.lines().count());
+            let shown = Vec::from_iter(std::iter::once(&decisive.part).chain(&fitted).chain(&stubs));
+            let excerpts = excerpts::of(&self.printer, &shown, turns, room);
+            text.extend(excerpts.first().map(|_| EXCERPTS_HEADING));
             text += &self.printer.each(&excerpts);
             omitted -= excerpts.len();
         }
-        text += &omissions(origins.len() - fitted.len(), omitted, &part.section.folded_functions);
+        text += &omissions(origins.len() - fitted.len(), omitted, &decisive.part.section.folded_functions);
         let further = origins.first().map(|origin| origin.steps.hits[origin.targets[0].hit].order);
         Some(text + &further.map(|order| next_step(request, order)).unwrap_or_default())
+    }
+
+    fn limits(&self, decisive: &Examined<'_>, origins: &[Origin<'_>]) -> Limits {
+        if self.choice.is_of_clients {
+            // Only several turns together explain wrong results, so excerpts tell more than distant origins.
+            Limits { with_origins: 0, with_excerpts: UNCERTAIN_LINES_MAX }
+        } else if decisive.relevance < Relevance::Marked {
+            Limits { with_origins: LINES_WANTED, with_excerpts: UNCERTAIN_LINES_MAX }
+        } else if decisive.is_inconclusive || origins.is_empty() {
+            Limits { with_origins: LINES_WANTED, with_excerpts: LINES_WANTED }
+        } else {
+            Limits { with_origins: LINES_WANTED, with_excerpts: 0 }
+        }
     }
 
     /// Lists all turns of a call.
@@ -199,7 +222,7 @@ impl<'r> Lister<'_, 'r> {
         let event = decision.mark.map(|(hit, _)| steps.hits[hit].event).or(candidate.events.first().copied());
         let cause = self.recorded.cause(trace.turn, event.unwrap_or(steps.hits[0].event));
         let part = Part { trace, claim: None, cause: format!("{cause}{ending}"), section };
-        Examined { part, steps, slice, wanted, own_work, relevance }
+        Examined { part, steps, slice, wanted, own_work, relevance, is_inconclusive: decision.is_inconclusive }
     }
 
     /// Lists as many of the first `origins` as fit into `room`, and uses the rest of it for their context. The first is

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::decisive::{Candidate, Decision};
 use super::folding::{Focus, Folding, Helpers, Path};
 use super::rows::{Content, Folder, Row};
+use super::stubs;
 use super::tree::{self, Node};
 use crate::notes::Length;
 use crate::origins::slice::Slice;
@@ -43,7 +44,7 @@ impl<'r> Section<'r> {
         let focus = Focus {
             events: candidate.events.clone(),
             essential: essential.map(order_of).collect(),
-            empty: steps.empty_calls().map(order_of).collect(),
+            stubs: stubs::first_lines(steps).map(order_of).collect(),
             deciding: near.map(|(spot, _)| order_of(spot.hit)).collect(),
         };
         let nodes = nodes_of(steps, decision.end);

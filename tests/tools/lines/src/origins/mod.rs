@@ -168,7 +168,6 @@ impl<'r> Origin<'r> {
         let predicate = predicate(self.steps.sources, &wanted.inflow.from, self.steps.hits[target.hit].order);
         self.claims.push(Claim { subject, predicate });
         self.targets.push(target);
-        self.context.extend(self.steps.empty_calls().map(Spot::of));
         self.context
             .extend(slice.nearest_lines(&self.steps).into_iter().filter(|it| slice.spots[it] <= CONTEXT_DISTANCE));
 
@@ -196,10 +195,7 @@ fn rewriting(sources: &Sources, label: &str, last: Point) -> String {
 
 /// Says how a value has come `from` elsewhere. The hit with the order `shown` follows.
 fn predicate(sources: &Sources, from: &From, shown: u64) -> [String; 2] {
-    let is_of_element = |write: &Point| {
-        let named = sources.probe(write.probe).values().and_then(|(_, values)| values.get(write.position));
-        named.is_some_and(|named| named.place.part == Part::Collection)
-    };
+    let is_of_element = |write: &Point| sources.written(*write).is_some_and(|it| it.place.part == Part::Collection);
     let ([singular, plural], rest) = match from {
         From::Write { since, .. } if is_of_element(since) => (["was", "were"], "last changed here".to_owned()),
         From::Write { since, .. } if since.order == shown => (["was", "were"], "set here".to_owned()),

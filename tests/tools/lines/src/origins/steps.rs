@@ -1,6 +1,5 @@
 //! Arranges the hits of a turn so that the inputs of any of them can be found.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use plumbing::listing_request::Turn;
@@ -82,6 +81,16 @@ impl<'r> Steps<'r> {
         self.sources.probe(self.hits[hit].probe)
     }
 
+    /// Returns the probe that enters the named function around `hit`.
+    pub(crate) fn function_of(&self, hit: usize) -> &'r Probe {
+        &self.sources.file_of(self.hits[hit].probe).probes[self.probe(hit).function]
+    }
+
+    /// Returns the position of the file and the line of `hit`.
+    pub(crate) fn place(&self, hit: usize) -> (usize, usize) {
+        (file_number(self.hits[hit].probe), self.probe(hit).line)
+    }
+
     /// Returns the folder of the crate that `hit` is in.
     pub(crate) fn crate_of(&self, hit: usize) -> Option<&'r str> {
         self.sources.file_of(self.hits[hit].probe).crate_folder()
@@ -122,25 +131,6 @@ impl<'r> Steps<'r> {
             Kind::Outcome { remark } => remark.ends_with("taken"),
             _ => false,
         }
-    }
-
-    /// Returns one hit of each function that is called for its effect, but only returns.
-    pub(crate) fn empty_calls(&self) -> impl Iterator<Item = usize> {
-        let mut known = BTreeSet::new();
-        let first_lines = self.calls.iter().filter_map(|call| self.first_line_if_empty(call.entry?));
-        first_lines.filter(move |hit| known.insert(self.hits[*hit].probe))
-    }
-
-    fn first_line_if_empty(&self, entry: usize) -> Option<usize> {
-        let Kind::Function { matters: true, .. } = self.probe(entry).kind else { return None };
-        let does_nothing = |hit: &usize| match &self.probe(*hit).kind {
-            Kind::Step { .. } | Kind::Outcome { remark: "does nothing" } => true,
-            Kind::Values { role, .. } => matches!(role, Role::Parameters | Role::Result),
-            _ => false,
-        };
-        let end = (entry + 1..self.hits.len()).find(|hit| !does_nothing(hit))?;
-        let is_empty = self.hits[end].is_return && self.hits[end].event == self.hits[entry].event;
-        (entry + 1..end).find(|hit| is_empty && self.role(*hit).is_none())
     }
 
     /// Returns the bytes of the source that have computed the value at `spot`, or that its condition consists of.

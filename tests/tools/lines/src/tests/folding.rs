@@ -1,6 +1,8 @@
 //! Tests which rows a turn gets.
 
-use super::program::SAMPLE;
+use plumbing::listing_request::{Choice, Question, Relevance};
+
+use super::program::{Answer, SAMPLE};
 
 #[test]
 fn a_turn_shows_its_changes_and_callees_but_not_its_locks() {
@@ -32,6 +34,24 @@ fn the_iteration_that_sends_is_not_folded() {
 fn a_function_that_should_have_an_effect_but_only_returns_is_not_folded() {
     let listing = SAMPLE.run("stub").at("guard.term = 60");
     listing.has(&["guard.save()", "| Ok(())", "guard.compact()", "does nothing", "Folded", "`advance`"]);
+}
+
+/// Lists a failure of the sample called `name` whose report marks one line, and is related to the turn of another.
+fn failure(name: &str, marked: &str, related: &str) -> Answer {
+    let mut run = SAMPLE.run(name);
+    let turns = vec![run.turn_of(marked, Relevance::Marked), run.turn_of(related, Relevance::Related)];
+    run.ask(Question::Failure(Choice { turns, mark: Some(SAMPLE.place(marked)), ..Choice::default() }))
+}
+
+#[test]
+fn a_call_that_ignores_its_arguments_is_listed_although_no_value_leads_to_it() {
+    let claim = "`quorum` returns without using `self` or `members`:";
+    failure("stubs", "term + 11", "quorum(3)").has(&["thread `voter`", claim, "thread `counter`", "quorum(3)", " 1 "]);
+}
+
+#[test]
+fn a_call_that_computes_its_result_or_uses_an_argument_in_a_macro_is_not_taken_for_a_stub() {
+    failure("finished", "term + 12", "state.patience()").lacks("returns without using");
 }
 
 #[test]

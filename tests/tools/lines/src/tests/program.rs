@@ -8,10 +8,11 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use plumbing::build_output::{Artifact, build_options};
-use plumbing::listing_request::{Identity, Question, Repetition, Request};
+use plumbing::listing_request::{ChosenTurn, Identity, Moment, Question, Relevance, Repetition, Request};
+use probed::protocol::Search;
 use tempfile::TempDir;
 
-use crate::replay::Replays;
+use crate::replay::{Replay, Replays};
 use crate::source::{Source, Sources};
 
 const LIBRARIES: [&str; 6] = ["labsim", "labrpc", "plumbing", "probed", "serde_json", "story"];
@@ -141,12 +142,25 @@ impl Run<'_> {
     /// Runs the command with which `answer` ends.
     #[track_caller]
     pub(super) fn further(&mut self, answer: &Answer) -> Answer {
-        let (_, number) = answer.0.trim_end().rsplit_once("One step further back: why --at ").unwrap();
-        self.ask(Question::At(number.parse().unwrap()))
+        self.ask(Question::At(answer.position()))
+    }
+
+    /// Chooses the turn of the last execution of the line with `code`.
+    #[track_caller]
+    pub(super) fn turn_of(&mut self, code: &str, relevance: Relevance) -> ChosenTurn {
+        let search = Search::Hit(self.line(code).position());
+        let turn = self.replays().record(&BTreeSet::new(), search).unwrap().found[0];
+        ChosenTurn { moment: Moment { turn, event: u64::MAX }, relevance }
     }
 }
 
 impl Answer {
+    /// Returns the number in the command with which the text ends.
+    #[track_caller]
+    fn position(&self) -> u64 {
+        self.0.trim_end().rsplit_once("One step further back: why --at ").unwrap().1.parse().unwrap()
+    }
+
     /// Checks that the text contains all `parts`, in this order. A line break counts as one space.
     #[track_caller]
     pub(super) fn has(self, parts: &[&str]) -> Self {

@@ -34,6 +34,8 @@ pub fn run(name: &str) {
         "crash" => crash,
         "closure" => named_closure,
         "stub" => with_stub,
+        "stubs" => with_earlier_stubs,
+        "finished" => with_finished_functions,
         "unwritable" => unwritable,
         _ => long_log,
     };
@@ -284,6 +286,31 @@ impl State {
 
     fn compact(&mut self) {}
 
+    fn quorum(&self, members: u64) -> u64 {
+        1
+    }
+
+    fn text(&self) -> String {
+        format!("{self:?}")
+    }
+
+    fn patience(&self) -> u64 {
+        u64::MAX
+    }
+
+    fn timeout(&self) -> u64 {
+        150u64.pow(2)
+    }
+
+    fn size(&self) -> usize {
+        macro_rules! length {
+            () => {
+                self.log.len()
+            };
+        }
+        length!()
+    }
+
     fn lag(&self) -> u64 {
         self.log.len() as u64 - self.term
     }
@@ -308,6 +335,25 @@ fn with_stub() {
         }
     }
     folding();
+}
+
+fn with_earlier_stubs() {
+    let shared = new_state();
+    change(&shared, "counter", |state| keep(state.quorum(3)));
+    change(&shared, "voter", |state| state.term = 70);
+    keep(shared.lock().term + 11);
+}
+
+fn tag(r#type: u64) -> String {
+    format!("<{type}>")
+}
+
+fn with_finished_functions() {
+    let shared = new_state();
+    change(&shared, "counter", |state| {
+        keep((state.text(), state.patience(), state.timeout(), state.size(), tag(1)));
+    });
+    keep(shared.lock().term + 12);
 }
 
 fn named_closure() {
