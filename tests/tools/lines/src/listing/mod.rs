@@ -40,7 +40,7 @@ use crate::recorded::{Recorded, settle};
 use crate::replay::Replay;
 use crate::source::Sources;
 
-/// Origins are added only while the listing stays within this many lines, unless the first one is near.
+/// Origins are added only while the listing stays within this many lines. See [`Limits`].
 const LINES_WANTED: usize = 33;
 const ORIGINS_MAX: usize = 4;
 const VERBOSE_ORIGINS_MAX: usize = 12;
@@ -106,8 +106,11 @@ struct Examined<'r> {
     is_inconclusive: bool,
 }
 
-/// The most lines that a listing may have after each of its optional parts is added.
+/// How much a listing adds to its decisive turn.
 struct Limits {
+    /// How many origins are listed even if they do not fit.
+    origins_min: usize,
+    /// The most lines that it may have after the origins are added, and after the excerpts are.
     with_origins: usize,
     with_excerpts: usize,
 }
@@ -126,15 +129,15 @@ impl<'r> Lister<'_, 'r> {
 
         let others = Vec::from_iter(candidates.iter().map(|it| Steps::new(self.recorded.sources, it.trace)));
         let searched = origins.iter().map(|origin| &origin.steps).chain(&others);
-        let stubs = stubs::of(&self.printer, &decisive.part.section, searched);
+        let mut stubs = stubs::of(&self.printer, &decisive.part.section, searched);
         let unexplained = wanted::unexplained(&decisive.steps, &decisive.slice);
-        let after_origins =
-            unexplained.map(|it| wrapped("", "  ", &it)).unwrap_or_default() + &self.printer.each(&stubs);
+        let unexplained = unexplained.map(|it| wrapped("", "  ", &it)).unwrap_or_default();
 
         let limits = self.limits(&decisive, &origins);
-        let used = text.lines().count() + after_origins.lines().count();
-        let fitted = self.fitted(&origins, limits.with_origins.saturating_sub(used));
-        text += &(self.printer.each(&fitted) + &after_origins);
+        let used = [&text, &unexplained, &self.printer.each(&stubs)].map(|it| it.lines().count()).iter().sum();
+        let fitted = self.fitted(&origins, limits.origins_min, limits.with_origins.saturating_sub(used));
+        stubs.retain(|stub| !fitted.iter().any(|origin| origin.section.has_last_line_of(&stub.section)));
+        text += &(self.printer.each(&fitted) + &unexplained + &self.printer.each(&stubs));
 
         // A turn that only returns has no line to show.
         let mut omitted = others.iter().filter(|steps| steps.hits.iter().any(|hit| !hit.is_return)).count() - 1;
@@ -156,15 +159,18 @@ impl<'r> Lister<'_, 'r> {
     }
 
     fn limits(&self, decisive: &Examined<'_>, origins: &[Origin<'_>]) -> Limits {
+        let near = usize::from(origins.first().is_some_and(Origin::is_near));
+        let usual = Limits { origins_min: near, with_origins: LINES_WANTED, with_excerpts: 0 };
         if self.choice.is_of_clients {
             // Only several turns together explain wrong results, so excerpts tell more than distant origins.
-            Limits { with_origins: 0, with_excerpts: UNCERTAIN_LINES_MAX }
+            Limits { with_origins: 0, with_excerpts: UNCERTAIN_LINES_MAX, ..usual }
         } else if decisive.relevance < Relevance::Marked {
-            Limits { with_origins: LINES_WANTED, with_excerpts: UNCERTAIN_LINES_MAX }
+            Limits { with_excerpts: UNCERTAIN_LINES_MAX, ..usual }
         } else if decisive.is_inconclusive || origins.is_empty() {
-            Limits { with_origins: LINES_WANTED, with_excerpts: LINES_WANTED }
+            // A value is not important merely because the turn's last lines use it.
+            Limits { origins_min: 0, with_excerpts: LINES_WANTED, ..usual }
         } else {
-            Limits { with_origins: LINES_WANTED, with_excerpts: 0 }
+            usual
         }
     }
 
@@ -225,15 +231,14 @@ impl<'r> Lister<'_, 'r> {
         Examined { part, steps, slice, wanted, own_work, relevance, is_inconclusive: decision.is_inconclusive }
     }
 
-    /// Lists as many of the first `origins` as fit into `room`, and uses the rest of it for their context. The first is
-    /// listed in any case if it is near.
-    fn fitted(&self, origins: &[Origin<'r>], room: usize) -> Vec<Part<'r>> {
+    /// Lists as many of the first `origins` as fit into `room`, and uses the rest of it for their context. The `needed`
+    /// ones are listed in any case.
+    fn fitted(&self, origins: &[Origin<'r>], needed: usize, room: usize) -> Vec<Part<'r>> {
         if self.recorded.request.is_verbose {
             return origins.iter().map(|origin| self.origin(origin, VERBOSE_ORIGIN_ROWS)).collect();
         }
         let fits = |parts: &[Part<'r>]| self.printer.each(parts).lines().count() <= room;
         let mut parts = Vec::from_iter(origins.iter().map(|origin| self.origin(origin, 1)));
-        let needed = usize::from(origins.first().is_some_and(Origin::is_near));
         while parts.len() > needed && !fits(&parts) {
             parts.pop();
         }

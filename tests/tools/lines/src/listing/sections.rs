@@ -101,6 +101,10 @@ impl<'r> Section<'r> {
         sources.locate(place).is_some_and(|place| self.rows.iter().any(|row| row.place() == Some(place)))
     }
 
+    pub(super) fn has_last_line_of(&self, other: &Self) -> bool {
+        other.rows.last().is_some_and(|last| self.rows.iter().any(|row| row.place() == last.place()))
+    }
+
     /// Adds `remark` after the rows.
     pub(super) fn add_remark(&mut self, remark: String) {
         let last =
