@@ -87,8 +87,8 @@ pub(crate) fn text(request: &Request, sources: &Sources, replays: &mut dyn Repla
         (None, Question::At(order)) => {
             Err(format!("this run has no position {order}; take the number from a listing of the same run and code"))
         }
-        (None, _) => Ok("None of your code runs at the events in question. To see the values of any line, use --line \
-                         FILE:LINE.\n"
+        (None, _) => Ok("No traced line of your code runs at the events in question. To see the values of any line, \
+                         use --line FILE:LINE.\n"
             .to_owned()),
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use grading::check::{Finding, Kind};
+use grading::check::{Code, Finding, Kind};
 use plumbing::listing_request::{Choice, ChosenTurn, DiskCopy, Relevance};
 
 use super::Turns;
@@ -40,6 +40,12 @@ impl Turns<'_> {
         chooser.marked = marked;
         if let Some(marked) = marked {
             chooser.add_with_calls(&run, marked, Relevance::Marked);
+        }
+        // The run may be stopped before the turn of a busy thread has run any line.
+        if let Some(marked) = marked.filter(|_| finding.code == Code::BusyLoop)
+            && let Some(earlier) = chooser.end_of_previous_turn(marked)
+        {
+            chooser.add(earlier, Relevance::Marked);
         }
         let has_stopped = origin.is_some_and(|it| [Origin::LAST_REQUEST, Origin::LAST_INPUT].contains(&&*it.label));
         if let Some(marked) = marked.filter(|_| has_stopped) {
@@ -227,8 +233,11 @@ impl<'a> Chooser<'a> {
 
     /// Returns the event of another thread that has ended the wait before the turn of `event`.
     fn waker_of(&self, event: Event<'a>) -> Option<Event<'a>> {
-        let wait = self.trace.in_thread_before(event).find(|earlier| !self.is_same_turn(earlier, event))?;
-        self.trace.linked(wait, Key::WOKEN_BY)
+        self.trace.linked(self.end_of_previous_turn(event)?, Key::WOKEN_BY)
+    }
+
+    fn end_of_previous_turn(&self, event: Event<'a>) -> Option<Event<'a>> {
+        self.trace.in_thread_before(event).find(|earlier| !self.is_same_turn(earlier, event))
     }
 
     fn add(&mut self, event: Event<'a>, relevance: Relevance) {

@@ -21,6 +21,19 @@ fn an_endless_loop_is_marked_in_the_report_and_listed() {
 
 #[test]
 #[ignore = "builds a scratch copy of the workspace"]
+fn a_busy_loop_that_is_stopped_in_a_wait_is_listed() {
+    let changes = [
+        ["state.rs", "if self.last_applied < index {", "if self.last_applied == index {"],
+        ["view.rs", "watch: &Watch) {", "watch: &Watch) { if true { return; }"],
+    ];
+    with_scratch_copy(|copy| {
+        let listing = Lab::of(copy, "raft", &changes).run("why initial_election_2a --seed 0 --lines");
+        listing.has(&["thread `applier`"]).has(&["if self.last_applied == index {", "0 == 0: yes"]);
+    });
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
 fn a_deep_recursion_is_listed_and_a_long_loop_is_reported_as_a_limit() {
     const MODULE: &str = "
         fn depth(count: u64) -> u64 {
