@@ -30,7 +30,7 @@ impl Once {
     /// Like `call_once`, but runs `initialize` even if an earlier initializer panicked.
     #[track_caller]
     pub fn call_once_force<F: FnOnce(&OnceState)>(&self, initialize: F) {
-        self.0.call_once_force(|state| initialize(&OnceState { poisoned: state.poisoned() }));
+        self.0.call_once_force(|state| initialize(&OnceState { poisoned: state.is_poisoned() }));
     }
 }
 

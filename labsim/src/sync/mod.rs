@@ -1,11 +1,11 @@
 //! Locks, condition variables, barriers and atomics that the simulator controls. Their names and signatures match
-//! parking_lot 0.12, or `std::sync` for the types that parking_lot does not provide.
+//! parking_lot 0.13, or `std::sync` for the types that parking_lot does not provide.
 //!
 //! | Type | Modeled on | Purpose |
 //! |---|---|---|
 //! | [`Mutex`], [`Condvar`] | parking_lot | mutual exclusion, and waiting for a change |
 //! | [`FairMutex`], [`ReentrantMutex`] | parking_lot | first-come, first-served locking; recursive locking |
-//! | [`RwLock`] | parking_lot | many readers or one writer |
+//! | [`RwLock`], [`RecursiveRwLock`] | parking_lot | many readers or one writer |
 //! | [`Once`] | parking_lot | one-time initialization |
 //! | [`OnceLock`], [`LazyLock`] | std | a value that is initialized once |
 //! | [`Barrier`] | std | making threads wait for each other |
@@ -79,18 +79,9 @@ pub use self::mutex_variants::{
 };
 pub use self::once::{Once, OnceState};
 pub use self::rwlock::{
-    MappedRwLockReadGuard, MappedRwLockWriteGuard, RwLock, RwLockGuard, RwLockReadGuard, RwLockUpgradableReadGuard,
-    RwLockWriteGuard,
+    MappedRecursiveRwLockReadGuard, MappedRecursiveRwLockWriteGuard, MappedRwLockReadGuard, MappedRwLockWriteGuard,
+    RecursiveRwLock, RecursiveRwLockGuard, RecursiveRwLockReadGuard, RecursiveRwLockUpgradableReadGuard,
+    RecursiveRwLockWriteGuard, RwLock, RwLockGuard, RwLockReadGuard, RwLockUpgradableReadGuard, RwLockWriteGuard,
 };
 pub(crate) use self::static_reset::{for_writing, is_refused_reset};
 pub(crate) use self::timed_lock_waits::{Timeout, wait_in};
-
-macro_rules! constructors {
-    ($($name:ident: $lock:ident),*) => {$(
-        #[doc = concat!("The same as [`", stringify!($lock), "::new`].")]
-        pub const fn $name<T>(value: T) -> $lock<T> {
-            $lock::new(value)
-        }
-    )*};
-}
-constructors!(const_mutex: Mutex, const_fair_mutex: FairMutex, const_reentrant_mutex: ReentrantMutex, const_rwlock: RwLock);

@@ -123,12 +123,25 @@ impl Initialization {
 /// });
 /// assert_eq!(outcome.result.unwrap(), [1, 1]);
 /// ```
-pub struct Once(PerRun<Initialization>);
+pub struct Once {
+    /// The state in which each run finds a static `Once`.
+    initial: OnceState,
+    progress: PerRun<Initialization>,
+}
 
 impl Once {
     /// Creates a `Once` whose initializer has not run.
     pub const fn new() -> Self {
-        Self(PerRun::new(Initialization::new(OnceState::New)))
+        Self::in_state(OnceState::New)
+    }
+
+    /// Creates a `Once` that is already completed, and therefore never runs an initializer.
+    pub const fn new_completed() -> Self {
+        Self::in_state(OnceState::Done)
+    }
+
+    const fn in_state(initial: OnceState) -> Self {
+        Self { initial, progress: PerRun::new(Initialization::new(initial)) }
     }
 
     /// Runs `initialize` unless an initializer has already run. If another thread is currently running one, blocks
@@ -154,7 +167,7 @@ impl Once {
     /// Returns true if an initializer has completed.
     #[track_caller]
     pub fn is_completed(&self) -> bool {
-        self.state().done()
+        self.state().is_completed()
     }
 
     /// Returns whether the initialization is new, in progress, done or poisoned.
@@ -183,7 +196,7 @@ impl Once {
     fn progress(&self) -> &Initialization {
         // A static `Once` may guard data shared by all runs, so this run needs exclusive use of the statics.
         dispatch::in_simulation(|core| static_addresses::address_of(self).map(|_| core.lease_statics()));
-        self.0.get(|| Initialization::new(OnceState::New))
+        self.progress.get(|| Initialization::new(self.initial))
     }
 }
 

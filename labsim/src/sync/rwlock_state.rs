@@ -23,7 +23,7 @@ use crate::sim::{Core, Owner, Sharing, WaitKind, WaitList};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Access {
     Read,
-    /// A read lock acquired by `read_recursive`. It can join existing readers even if a writer is waiting.
+    /// A read lock of a `RecursiveRwLock`. It can join existing readers even if a writer is waiting.
     Recursive,
     /// A read lock that can be upgraded to a write lock. Only one thread at a time can hold it.
     Upgradable,

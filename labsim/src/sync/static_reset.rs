@@ -216,7 +216,7 @@ impl<S> PerRun<S> {
     /// Returns the state for the calling thread. A simulated thread accessing a static gets its run's own instance,
     /// which `make` creates on first use. In all other cases, this returns the shared instance.
     #[track_caller]
-    pub(super) fn get(&self, make: fn() -> S) -> &S {
+    pub(super) fn get(&self, make: impl Fn() -> S) -> &S {
         let place = Location::caller();
         let address = if mode() == Mode::Simulated { static_addresses::address_of(self) } else { None };
         let Some(address) = address else {

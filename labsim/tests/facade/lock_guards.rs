@@ -34,7 +34,7 @@ fn no_writer_comes_between_a_reading_and_its_upgrade() {
         thread::scope(|scope| {
             for _ in 0..2 {
                 scope.spawn("writer", || *lock.write() += 1);
-                scope.spawn("reader", || drop((lock.read(), lock.read_recursive())));
+                scope.spawn("reader", || drop(lock.read()));
                 scope.spawn("upgrader", || {
                     let reader = lock.upgradable_read();
                     let seen = *reader;

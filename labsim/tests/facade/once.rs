@@ -144,3 +144,14 @@ fn a_deadlock_names_the_thread_that_initializes() {
     });
     assert_failed(&failure, FailureKind::Deadlock, "for the initializer that `slow` is running");
 }
+
+#[test]
+fn a_completed_once_runs_no_initializer_in_any_run() {
+    static COMPLETED: Once = Once::new_completed();
+    everywhere(|| {
+        for once in [&COMPLETED, &Once::new_completed()] {
+            once.call_once(|| panic!("the initializer has run"));
+            assert_eq!(once.state(), OnceState::Done);
+        }
+    });
+}

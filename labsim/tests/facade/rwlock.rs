@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use labsim::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
-use labsim::sync::{Arc, Mutex, RwLock, locks_held};
+use labsim::sync::{Arc, Mutex, RecursiveRwLock, RwLock, locks_held};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, FailureKind, channel, rand, simulate, thread};
 
@@ -139,6 +139,24 @@ fn a_reader_that_comes_while_a_writer_waits_lets_it_go_first() {
         drop(reading);
         writer.join().unwrap();
         assert_eq!(late.join().unwrap(), 8, "it overtook the writer");
+    });
+}
+
+#[test]
+fn a_recursive_lock_admits_its_reader_again_while_a_writer_waits() {
+    everywhere(|| {
+        let number = Arc::new(RecursiveRwLock::new(7));
+        let reading = number.read();
+        let writer = spawn_with("writer", &number, move |number| *number.write() += 1);
+        // The writer begins to wait during one of these rounds.
+        for _ in 0..100 {
+            thread::yield_now();
+            assert_eq!(number.try_read().as_deref(), Some(&7));
+            assert_eq!(*number.read(), 7);
+        }
+        drop(reading);
+        writer.join().unwrap();
+        assert_eq!(*number.read(), 8);
     });
 }
 

@@ -51,7 +51,7 @@ pub(crate) const CALLS: [(&str, Kind); 42] = [
 ];
 
 /// The lock types. Every mention is reported, because `#[derive(Default)]` creates a lock without an explicit call.
-pub(crate) const LOCKS: [&str; 9] = [
+pub(crate) const LOCKS: [&str; 10] = [
     "std::sync::Mutex",
     "std::sync::RwLock",
     "std::sync::Condvar",
@@ -60,6 +60,7 @@ pub(crate) const LOCKS: [&str; 9] = [
     "parking_lot::FairMutex",
     "parking_lot::ReentrantMutex",
     "parking_lot::RwLock",
+    "parking_lot::RecursiveRwLock",
     "parking_lot::Condvar",
 ];
 

@@ -8,7 +8,7 @@ use crate::tokens::{ENCODED, Place, SKIPPED, Token, before, between, list, next,
 pub(crate) const HASH_MAP: &str = "std::collections::HashMap";
 pub(crate) const HASH_SET: &str = "std::collections::HashSet";
 /// The wrapper types, which have the same shape as the type that they wrap.
-pub(crate) const WRAPPERS: [&str; 13] = [
+pub(crate) const WRAPPERS: [&str; 14] = [
     "Arc",
     "Box",
     "Cell",
@@ -19,6 +19,7 @@ pub(crate) const WRAPPERS: [&str; 13] = [
     "OnceLock",
     "Option",
     "Rc",
+    "RecursiveRwLock",
     "RefCell",
     "Result",
     "RwLock",

@@ -23,7 +23,10 @@ const KEYS: [&str; 5] = [":submitters", ":name", ":sid", ":email", "utc"];
 /// The maximum length of a string. Longer strings are discarded.
 const TEXT_BYTES_MAX: usize = 1000;
 const DEPTH_MAX: usize = 100;
-const RECORD_START: &str = "---\n";
+/// The text that is inserted before each record, so that the parser reports an error in the previous record before it
+/// consumes any of this one. The comment ends an unquoted string. The entry is what the parser reads ahead: one token
+/// and up to 16 characters.
+const RECORD_START: &str = "# A comment.\nseparator: this text is longer than the lookahead\n";
 
 /// The teams, keyed by submission number.
 pub(super) type Teams = BTreeMap<String, Team>;
@@ -37,8 +40,8 @@ enum Node {
     Map(Rc<BTreeMap<Rc<str>, Node>>),
 }
 
-/// Yields the file's characters, starting a new YAML document at each record so that an unclosed bracket or quote ends
-/// there. Existing document markers are dropped. Anchors still work, because the parser keeps them across documents.
+/// Yields the file's characters as one YAML document, because a record may refer to an anchor in an earlier record.
+/// An unclosed bracket or quote is an error at the next record, which is not indented.
 struct Text<R> {
     reader: R,
     line: String,
@@ -73,7 +76,7 @@ pub(super) fn teams(file: impl Read) -> io::Result<Teams> {
 impl<I: Iterator<Item = char>> Records<I> {
     fn read_into(&mut self, teams: &mut Teams) -> Option<()> {
         loop {
-            // Skip the events that end one document and start the next, up to the record's folder name.
+            // Skip the events that start the document, up to the record's folder name.
             let Event::Scalar(folder, ..) = self.event()? else { continue };
             let start = self.event()?;
             let number = platform::gradescope_number(&folder);

@@ -67,6 +67,11 @@ proptest! {
             prop_assert_eq!(Vec::from_iter(contents.files.into_values()), [text]);
         }
     }
+}
+
+proptest! {
+    // Few inputs make the parser read ahead before it fails.
+    #![proptest_config(Config { cases: 1024, ..config() })]
 
     #[test]
     fn the_results_of_one_student_cannot_hide_the_next_student(results in "[\\[{'\"|]?[ -~é\\x00\\t]{0,12}(\n {4,6}[ -~]{0,8}){0,3}") {
