@@ -24,8 +24,8 @@ test:
 
 check:
 	cargo fmt --all --check
-	cargo clippy --workspace --all-targets -- -D warnings
-	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items
+	CARGO_BUILD_WARNINGS=deny cargo clippy --workspace --all-targets
+	CARGO_BUILD_WARNINGS=deny cargo doc --workspace --no-deps --document-private-items
 
 real:
 	cargo lab run "$$(cargo lab list | awk 'NR == 1 { print $$1 }')" --real

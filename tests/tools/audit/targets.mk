@@ -26,7 +26,7 @@ cluster:
 
 tls:
 	cargo test --package labrpc --package cluster --features cluster/tls --lib --test real tls
-	cargo clippy --package labrpc --package cluster --features cluster/tls --all-targets -- -D warnings
+	CARGO_BUILD_WARNINGS=deny cargo clippy --package labrpc --package cluster --features cluster/tls --all-targets
 
 bugs:
 	cargo lab bugs
@@ -67,5 +67,5 @@ check: check-starter
 .PHONY: check-starter
 check-starter:
 	cargo fmt --manifest-path tests/starter/Cargo.toml --check
-	CARGO_TARGET_DIR=target/raftlab cargo clippy --locked --manifest-path tests/starter/Cargo.toml -- -D warnings
-	CARGO_TARGET_DIR=target/raftlab cargo clippy $(INSTALLED) --no-default-features -- -D warnings
+	CARGO_BUILD_WARNINGS=deny CARGO_TARGET_DIR=target/raftlab cargo clippy --locked --manifest-path tests/starter/Cargo.toml
+	CARGO_BUILD_WARNINGS=deny CARGO_TARGET_DIR=target/raftlab cargo clippy $(INSTALLED) --no-default-features

@@ -73,6 +73,8 @@ fn add(to: &mut Table, other: &Table, has: &dyn Fn(&Path) -> bool) {
         match (to.get_mut(name), item) {
             // A `tracing` entry with default features was written by the student, whose code may need `#[instrument]`.
             (Some(to), _) if name == "tracing" && item.get("default-features").is_none() => *to = item.clone(),
+            // Cargo rejects any other lints beside inherited ones.
+            (Some(to), _) if name == "lints" && item.get("workspace").is_some() => *to = item.clone(),
             (Some(to), _) if item.get("features").is_some_and(Item::is_array) => add_features(to, item),
             (None, _) => _ = to.insert_formatted(key, item.clone()),
             (Some(Item::Table(to)), Item::Table(other)) => add(to, other, has),
@@ -118,6 +120,14 @@ mod tests {
         let newer = "[dependencies]\ntracing = { version = '0.1', default-features = false }\n";
         let own = "[dependencies]\ntracing = '0.1'\n";
         assert_eq!(merged(newer, own, &|_| false, &|_| true).as_deref(), Ok(own));
+    }
+
+    #[test]
+    fn a_user_who_inherits_the_workspaces_lints_gets_no_others() {
+        let newer = "[lints.cargo]\nunused_dependencies = 'allow'\n";
+        let own = "[lints]\nworkspace = true\n";
+        assert_eq!(merged(newer, own, &|_| false, &|_| true).as_deref(), Ok(own));
+        assert_eq!(merged(newer, own, &|_| true, &|_| true).as_deref(), Ok(newer));
     }
 
     #[test]

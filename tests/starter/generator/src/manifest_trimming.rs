@@ -97,6 +97,11 @@ pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), Str
     }
     let dependencies = table(root, "dependencies")?;
     dependencies.retain(|_, needed| needed.get("path").and_then(Item::as_str).is_none_or(has));
+    allow_cargo_lint(
+        root,
+        "unused_workspace_dependencies",
+        "Your crates may use any of the workspace's dependencies.",
+    )?;
     let metadata = table(root, "metadata").map_err(|error| format!("Cargo.toml: {error}"))?;
     metadata.set_implicit(true);
     let raftlab = table(metadata, "raftlab").map_err(|error| format!("Cargo.toml: {error}"))?;
@@ -263,6 +268,15 @@ pub(crate) fn add_docs_alias(files: &mut Files, parts: &[&Part]) -> Result<(), S
         aliases["docs"] = value(format!("lab docs {}", first.package_name()));
     }
     write(files, path, &config);
+    Ok(())
+}
+
+/// Turns off one of cargo's own lints in `parent`, a manifest or its `workspace` table, unless it already has a level.
+pub(crate) fn allow_cargo_lint(parent: &mut Table, lint: &str, reason: &str) -> Result<(), String> {
+    let lints = table(parent, "lints")?;
+    lints.set_implicit(true);
+    let level = Value::from("allow").decorated(" ", format!(" # {reason}"));
+    table(lints, "cargo")?.entry(lint).or_insert(level.into());
     Ok(())
 }
 

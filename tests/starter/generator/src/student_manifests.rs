@@ -7,7 +7,7 @@ use course_config::{Course, Part};
 use toml_edit::Item;
 
 use crate::Files;
-use crate::manifest_trimming::{read, write};
+use crate::manifest_trimming::{allow_cargo_lint, read, write};
 use crate::optional_crates::TESTS_MANIFEST;
 
 /// Adapts the manifests of the crates for `parts`: turns off the repository's lints, enables unit tests, and adds a
@@ -15,17 +15,24 @@ use crate::optional_crates::TESTS_MANIFEST;
 pub(crate) fn adapt(files: &mut Files, course: &Course, parts: &[&Part]) -> Result<(), String> {
     for (folder, name) in BTreeSet::from_iter(parts.iter().map(|part| (&part.package, part.package_name()))) {
         let path = Path::new(folder).join("Cargo.toml");
-        remove_inherited_lints(files, &path)?;
+        set_lints(files, &path)?;
         enable_unit_tests(files, &path)?;
         list_allowed_crates(files, &path, name, &course.submission.dependencies)?;
     }
-    remove_inherited_lints(files, Path::new(TESTS_MANIFEST))
+    set_lints(files, Path::new(TESTS_MANIFEST))
 }
 
-/// Removes `[lints]` if it is inherited from the workspace. Lints that a lab's author set for the crate are kept.
-fn remove_inherited_lints(files: &mut Files, path: &Path) -> Result<(), String> {
+/// Removes `[lints]` if it is inherited from the workspace, and allows unused dependencies. Lints that a lab's author
+/// set for the crate are kept.
+fn set_lints(files: &mut Files, path: &Path) -> Result<(), String> {
     let mut manifest = read(files, path)?;
     manifest.retain(|key, table| key != "lints" || table.get("workspace").is_none());
+    allow_cargo_lint(
+        &mut manifest,
+        "unused_dependencies",
+        "Your code may not need some dependencies until a later part.",
+    )
+    .map_err(|error| format!("{}: {error}", path.display()))?;
     write(files, path, &manifest);
     Ok(())
 }

@@ -27,6 +27,7 @@ use std::path::PathBuf;
 use std::sync::Once;
 
 use plumbing::listing_request::{Identity, Repetition};
+use workspace_features as _;
 
 use self::protocol::{FOLDER_VARIABLE, PLAN_FILE, Plan, RECORDING_FILE, Recording};
 

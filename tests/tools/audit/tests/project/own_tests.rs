@@ -99,6 +99,12 @@ fn a_students_manifests_list_the_allowed_crates_and_inherit_no_lints() {
         assert!(manifest.contains(", tracing\n[dependencies]") && !manifest.contains("[lints]"), "{manifest}");
     }
     assert!(!text(&starter, "tests/Cargo.toml").contains("[lints]"));
+    // Cargo warns about a package that has no lints at all, and about the dependencies that only later parts need.
+    for folder in ["raft", "kvraft", "kvraft/single", "tests"] {
+        let manifest = text(&starter, &format!("{folder}/Cargo.toml"));
+        assert!(manifest.contains("\n[lints.cargo]\nunused_dependencies = \"allow\""), "{manifest}");
+    }
+    assert!(text(&starter, "Cargo.toml").contains("\nunused_workspace_dependencies = \"allow\""));
 }
 
 #[test]
