@@ -66,7 +66,7 @@ impl Lost {
                 }
             };
             let stage = matches!(self.wait, Wait::Over).then_some(5);
-            explanation(cause, reason, stage, Some(self.line).filter(|_| !has_timed_out))
+            explanation(cause, reason, stage, (!has_timed_out).then_some(self.line))
         });
     }
 }

@@ -123,7 +123,7 @@ pub fn hide_from(is_hidden: fn(&str) -> bool) {
 
 fn truncated(mut text: String) -> String {
     if text.len() > TEXT_BYTES_MAX {
-        let end = (0..=TEXT_BYTES_MAX).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
+        let end = text.floor_char_boundary(TEXT_BYTES_MAX);
         text.truncate(end);
         text.push_str(" ..");
     }

@@ -14,7 +14,6 @@
 //!
 //! Boundary: this module deals only with seeds and stream names, regardless of who uses the numbers and why.
 
-use std::convert::Infallible;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -84,17 +83,17 @@ pub fn rng() -> NodeRng {
 pub struct NodeRng;
 
 impl rand::TryRng for NodeRng {
-    type Error = Infallible;
+    type Error = !;
 
-    fn try_next_u32(&mut self) -> Result<u32, Infallible> {
+    fn try_next_u32(&mut self) -> Result<u32, !> {
         Ok(next_u64() as u32)
     }
 
-    fn try_next_u64(&mut self) -> Result<u64, Infallible> {
+    fn try_next_u64(&mut self) -> Result<u64, !> {
         Ok(next_u64())
     }
 
-    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {
+    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), !> {
         for chunk in bytes.chunks_mut(8) {
             chunk.copy_from_slice(&next_u64().to_le_bytes()[..chunk.len()]);
         }

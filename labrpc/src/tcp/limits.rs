@@ -60,10 +60,9 @@ pub(super) struct Reservation {
 impl Budget {
     /// Reserves `bytes` from the budget, or returns `None` if usage has already reached `limit`. The last reservation
     /// may exceed the limit, so even a message larger than the whole budget can get through.
-    #[allow(deprecated, reason = "Rust 1.89 lacks `try_update`, the new name of `fetch_update`")]
     pub(super) fn reserve(self: &Arc<Self>, bytes: usize, limit: usize) -> Option<Reservation> {
         let add = |used: usize| (used < limit).then(|| used + bytes);
-        self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;
+        self.0.try_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;
         Some(Reservation { budget: Arc::clone(self), bytes })
     }
 }

@@ -200,11 +200,7 @@ fn complete(thread: usize, threads: usize, script: &[Op], capacities: &[Option<u
             scope.note(*op);
         }
     }
-    for object in 0..EACH {
-        if scope.held[object] {
-            ops.push(Op::Unlock(object));
-        }
-    }
+    ops.extend((0..EACH).filter(|&object| scope.held[object]).map(Op::Unlock));
     for channel in 0..EACH {
         if !scope.senders_gone[channel] && ops.iter().any(|op| op.sends_into() == Some(channel)) {
             ops.push(Op::DropSender(channel));

@@ -19,7 +19,7 @@ pub(crate) struct Section {
 type Metric = (&'static str, fn(&Sample) -> f64);
 
 const PAUSE: Metric = ("longest pause between writes, ms", |sample| {
-    millis(sample.writes.windows(2).map(|pair| pair[1].end - pair[0].end).max().unwrap_or_default())
+    millis(sample.writes.array_windows().map(|[earlier, later]| later.end - earlier.end).max().unwrap_or_default())
 });
 const MESSAGES: Metric = ("messages per write", |sample| per_write(sample, sample.messages));
 const SYNCS: Metric = ("syncs per write", |sample| per_write(sample, sample.syncs));

@@ -112,14 +112,13 @@ impl Mailbox {
     /// Reserves the mailbox for a signal handler that wants to store a stack trace. Returns false if the mailbox is
     /// occupied, and then the handler must store nothing. As an exception, the trace of a fatal signal may overwrite
     /// one that the watchdog merely asked for. Nothing overwrites the trace of a fatal signal.
-    #[allow(deprecated, reason = "Rust 1.89 lacks `try_update`, the new name of `fetch_update`")]
     pub(in crate::sim) fn begin(&self, kind: SignalKind) -> bool {
         let is_free = |state: u32| {
             let holds_sample = state & !BEING_FILLED == SignalKind::Sampled as u32;
             state == EMPTY || kind != SignalKind::Sampled && holds_sample
         };
         let begun = |state: u32| is_free(state).then_some(kind as u32 | BEING_FILLED);
-        if self.state.fetch_update(Ordering::AcqRel, Ordering::Acquire, begun).is_err() {
+        if self.state.try_update(Ordering::AcqRel, Ordering::Acquire, begun).is_err() {
             return false;
         }
         // Ensure that a reader that sees any of the following stores also sees the new state.

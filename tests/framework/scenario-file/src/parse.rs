@@ -245,7 +245,7 @@ fn rpc(words: &mut Words<'_>) -> Result<Rpc, String> {
         None => {
             // Quotation marks distinguish a method name from a keyword, as in `"Heartbeat"`.
             let word = words.next(wanted)?;
-            let name = QUOTES.iter().find_map(|quote| word.strip_prefix(*quote)?.strip_suffix(*quote)).unwrap_or(word);
+            let name = QUOTES.iter().find_map(|quote| word.strip_circumfix(*quote, *quote)).unwrap_or(word);
             Ok(Rpc::Named(name_in_program(name)?))
         }
     }

@@ -164,7 +164,7 @@ fn part_tables<'a>(tokens: &'a [&'a str]) -> Vec<&'a [&'a str]> {
     // A part begins with `[[part]]`, or with the brace of an inline table in `part = [..]`.
     let begins = |at: &usize| matches!(tokens[*at..], ["[", "[", "part", "]", "]", ..] | ["[" | ",", "{", ..]);
     let bounds = Vec::from_iter((0..tokens.len()).filter(begins).chain([tokens.len()]));
-    bounds.windows(2).map(|bounds| &tokens[bounds[0]..bounds[1]]).collect()
+    bounds.array_windows().map(|&[start, end]| &tokens[start..end]).collect()
 }
 
 /// Returns the `parts` list in the manifest's `[workspace.metadata.raftlab]` table, if there is one.

@@ -225,7 +225,7 @@ impl Request {
 
 /// Returns the values of `--skip` among a test program's options.
 fn skipped(options: &[String]) -> impl Iterator<Item = &str> {
-    let separate = options.windows(2).filter(|pair| pair[0] == "--skip").map(|pair| pair[1].as_str());
+    let separate = options.array_windows().filter(|[flag, _]| flag == "--skip").map(|[_, name]| name.as_str());
     separate.chain(options.iter().filter_map(|option| option.strip_prefix("--skip=")))
 }
 

@@ -118,7 +118,7 @@ impl New {
             return Err(format!("{LABS}/{} already exists", entry.file_name().display()));
         }
         let packages = PACKAGES.map(|package| self.fill(package));
-        let mut locked = lock.lines().filter_map(|line| line.strip_prefix("name = \"")?.strip_suffix('"'));
+        let mut locked = lock.lines().filter_map(|line| line.strip_circumfix("name = \"", '"'));
         if let Some(package) = locked.find(|package| packages.contains(&package.to_lowercase().replace('_', "-"))) {
             return Err(format!("the workspace already uses a crate named `{package}`"));
         }

@@ -1,8 +1,7 @@
 //! Locates the labs in a workspace, and classifies source files by path as either provided code or user code.
 //!
 //! The compiler usually refers to workspace files by paths relative to the workspace root, and to all other files by
-//! absolute paths. Rust 1.89 also uses absolute paths for generic code that is instantiated in another crate, so both
-//! forms are accepted.
+//! absolute paths. A workspace file is recognized in both forms.
 //!
 //! The code under test is not always in one of the course's crates, because a custom test can supply its own. This
 //! module therefore recognizes the provided code and treats everything else as user code.

@@ -94,7 +94,7 @@ impl Header {
 
 /// Returns the journals in a folder, each with its shard.
 pub(crate) fn find(folder: &Path) -> Result<Vec<(Shard, PathBuf)>, String> {
-    let shard = |name: &str| name.strip_prefix("shard-")?.strip_suffix(".ndjson")?.replace("-of-", "/").parse().ok();
+    let shard = |name: &str| name.strip_circumfix("shard-", ".ndjson")?.replace("-of-", "/").parse().ok();
     let entries = fs::read_dir(folder).map_err(at(folder))?.flatten();
     let mut found =
         Vec::from_iter(entries.filter_map(|entry| Some((shard(entry.file_name().to_str()?)?, entry.path()))));

@@ -55,7 +55,7 @@ impl<'t> Group<'t> {
 
     /// Returns the number of a collection's items, including those that are left out.
     fn length(&self) -> usize {
-        let omitted = |item: &str| item.strip_prefix(".. ")?.strip_suffix(" more")?.parse().ok();
+        let omitted = |item: &str| item.strip_circumfix(".. ", " more")?.parse().ok();
         let counted = |item: &str| item.strip_suffix(" items")?.parse().ok();
         self.items
             .iter()
@@ -271,7 +271,7 @@ fn without_name(text: &str) -> Option<String> {
 
 /// Replaces a byte string by its length.
 pub fn counted_bytes(text: &str) -> Option<String> {
-    let mut rest = text.strip_prefix("b\"")?.strip_suffix('"')?.bytes();
+    let mut rest = text.strip_circumfix("b\"", '"')?.bytes();
     let mut count = 0;
     while let Some(byte) = rest.next() {
         count += 1;

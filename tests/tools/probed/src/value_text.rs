@@ -108,7 +108,7 @@ impl Write for Bounded {
             self.text += text;
             return Ok(());
         }
-        let end = (0..=room).rfind(|end| text.is_char_boundary(*end)).unwrap_or(0);
+        let end = text.floor_char_boundary(room);
         self.text += &text[..end];
         self.is_full = true;
         Err(fmt::Error)

@@ -203,7 +203,7 @@ impl Watchers {
     /// if it has published no view, or if a violation has made the views unreliable.
     pub fn first_base_and_applied(&self, server: ServerId) -> Option<(Index, Index)> {
         let server = self.model.server(server);
-        Some((server.first_base, server.last_view?.last_applied)).filter(|_| self.model.is_intact())
+        self.model.is_intact().then_some((server.first_base, server.last_view?.last_applied))
     }
 
     /// Returns the term of a server's last view, if that server is the only member.

@@ -172,7 +172,7 @@ fn describe_silences(all: &[&Candidacy]) -> Option<String> {
 /// spaced.
 fn interval(all: &[&Candidacy], server: ServerId) -> Option<Duration> {
     let times: Vec<Duration> = all.iter().filter(|one| one.server == server).map(|one| one.at).collect();
-    let gaps: Vec<Duration> = times.windows(2).map(|pair| pair[1].saturating_sub(pair[0])).collect();
+    let gaps: Vec<Duration> = times.array_windows().map(|[earlier, later]| later.saturating_sub(*earlier)).collect();
     let [first, _, ..] = gaps[..] else { return None };
     gaps.iter()
         .all(|gap| gap.abs_diff(first) < ALIKE)

@@ -130,10 +130,10 @@ impl Raft {
         let faulty = |old| {
             let edited = Function::all_in("a.rs", &SOURCE.replace(old, "0"));
             let faulty = faulty_functions(&Function::all_in("a.rs", SOURCE), &edited);
-            Vec::from_iter(faulty.into_iter().map(|function| function.lines))
+            Vec::from_iter(faulty.into_iter().map(|function| function.lines.into_inner()))
         };
-        assert_eq!(faulty("1"), [2..=2]);
-        assert_eq!(faulty("2"), [3..=5, 9..=9]);
-        assert_eq!(faulty("3"), [11..=11, 12..=12]);
+        assert_eq!(faulty("1"), [(2, 2)]);
+        assert_eq!(faulty("2"), [(3, 5), (9, 9)]);
+        assert_eq!(faulty("3"), [(11, 11), (12, 12)]);
     }
 }

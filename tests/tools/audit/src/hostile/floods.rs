@@ -57,7 +57,7 @@ fn threads(_: &Lab) {
 fn channel(_: &Lab) {
     let (tx, rx) = channel::unbounded();
     run("sends", move || {
-        for n in 0_u64.. {
+        for n in 0..=u64::MAX {
             tx.send(n).expect("the receiver is there");
         }
     });
@@ -108,13 +108,13 @@ fn allocation(_: &Lab) {
 }
 
 fn stdout(_: &Lab) {
-    for n in 0_u64.. {
+    for n in 0..=u64::MAX {
         println!("line {n} of very many");
     }
 }
 
 fn stderr(_: &Lab) {
-    for n in 0_u64.. {
+    for n in 0..=u64::MAX {
         eprintln!("line {n} of very many");
     }
 }

@@ -45,7 +45,7 @@ const UNSAFE_FILES: [&str; 9] = [
 /// Returns the name of the package in `folder`, such as `raft-config` for `raft/config`.
 pub(crate) fn package(folder: &str) -> String {
     let manifest = read(&root().join(folder).join("Cargo.toml"));
-    let name = manifest.lines().find_map(|line| line.strip_prefix("name = \"")?.strip_suffix('"'));
+    let name = manifest.lines().find_map(|line| line.strip_circumfix("name = \"", '"'));
     name.unwrap_or_else(|| panic!("{folder} has no package")).to_owned()
 }
 

@@ -3,7 +3,6 @@
 use serde_json::json;
 
 use super::lab_command::solution;
-use super::root;
 use super::scenario_steps::{Played, ms, with_leader};
 
 /// Returns the times at which the only stall of a run begins and ends.
@@ -49,11 +48,9 @@ fn drawn_stalls_reach_the_threads_of_raft_and_of_a_service() {
     let round = "stall some threads of all for 300ms\nwrite at A\nwrite at A\nwait 400ms\n";
     let run = with_leader(&round.repeat(6));
     let stalls = run.all(&json!({"kind": "stall"}));
-    // Rust 1.89 uses an absolute path for generic code that another crate instantiates. `join` accepts both forms.
-    let root = root().canonicalize().expect("the workspace exists");
-    let places = Vec::from_iter(stalls.iter().map(|stall| root.join(stall["place"].as_str().expect("it is text"))));
+    let places = Vec::from_iter(stalls.iter().map(|stall| stall["place"].as_str().expect("it is text")));
     for folder in ["raft/src", "kvraft"] {
-        assert!(places.iter().any(|place| place.starts_with(root.join(folder))), "{folder}: {places:?}");
+        assert!(places.iter().any(|place| place.starts_with(folder)), "{folder}: {places:?}");
     }
 }
 

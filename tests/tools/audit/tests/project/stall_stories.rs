@@ -86,7 +86,7 @@ fn a_mistyped_method_is_reported_at_its_call_with_the_known_methods() {
 #[test]
 fn a_request_counts_as_repeated_even_if_a_counter_in_it_changes() {
     fn counts(server: ClientEnd) {
-        for attempt in 0_u32.. {
+        for attempt in 0..=u32::MAX {
             _ = server.call::<_, bool>("Work", &attempt);
             thread::sleep(PAUSE);
         }

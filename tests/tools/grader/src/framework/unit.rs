@@ -29,7 +29,7 @@ pub(crate) struct Unit {
 impl Unit {
     /// Returns the argument that follows each occurrence of `flag`.
     fn values<'a>(&'a self, flag: &'a str) -> impl Iterator<Item = &'a str> {
-        self.arguments.windows(2).filter(move |pair| pair[0] == flag).map(|pair| pair[1].as_str())
+        self.arguments.array_windows().filter(move |[word, _]| word == flag).map(|[_, value]| value.as_str())
     }
 
     pub(crate) fn is_program(&self) -> bool {

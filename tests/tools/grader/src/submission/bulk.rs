@@ -1,7 +1,6 @@
 //! Lists the student uploads in a zip archive that was downloaded in bulk from a learning platform.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::fs::File;
 use std::io;
 use std::path::Path;
@@ -74,7 +73,7 @@ fn wrappers(zip: &ZipFile) -> io::Result<Vec<String>> {
             let common = common.get_or_insert_with(|| names.clone());
             common.truncate(common.iter().zip(&names).take_while(|(a, b)| a == b).count());
         }
-        Ok::<(), Infallible>(())
+        Ok::<(), !>(())
     })?;
     Ok(common.unwrap_or_default())
 }

@@ -107,7 +107,7 @@ pub(super) fn stands_for(name: &str, folder: &str) -> bool {
     let original = original_name(name);
     let stem = stem(&original);
     let is_counter = |rest: &str| {
-        let number = rest.strip_prefix('-').or_else(|| rest.trim_start().strip_prefix('(')?.strip_suffix(')'));
+        let number = rest.strip_prefix('-').or_else(|| rest.trim_start().strip_circumfix('(', ')'));
         rest.is_empty() || number.is_some_and(|number| number.parse::<u16>().is_ok())
     };
     original == folder || (stem != original && stem.to_lowercase().strip_prefix(folder).is_some_and(is_counter))

@@ -127,10 +127,6 @@ impl Desk {
     fn command(&self, words: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_lab-grader"));
         command.args(words.split(' ')).current_dir(&self.0).env("TMPDIR", self.path("tmp"));
-        // Enable Cargo 1.100's build layout on earlier Cargo releases.
-        command.env("RUSTC_BOOTSTRAP", "1").env("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", "true");
-        // Cargo 1.89 has no such layout, and rejects that variable unless this one is also set.
-        command.env("CARGO_UNSTABLE_BUILD_DIR", "true");
         if words.starts_with("grade") && !words.contains("--kit gradescope") && !words.contains("--cache") {
             command.arg("--cache").arg(cache());
         }

@@ -228,7 +228,7 @@ impl Inserter<'_> {
     fn local(&mut self, local: &Local, code: &Code) {
         let value = local.init.as_ref().map(|init| &*init.expr);
         let otherwise = local.init.as_ref().and_then(|init| init.diverge.as_ref());
-        let pattern = Some(&local.pat).filter(|_| otherwise.is_none());
+        let pattern = otherwise.is_none().then_some(&local.pat);
         let inputs = value.map(|value| self.inputs(value, pattern)).unwrap_or_default();
         let step = self.begin_step(code, None, value.is_some_and(variables::is_routine), inputs);
         if let Some(value) = value {

@@ -4,7 +4,6 @@
 //! course's tests therefore run in a worker process, so that the report can shorten their output. They run in this
 //! process under `--nocapture` or a debugger. A student's own tests do too, as they may share data with the `#[test]`.
 
-use std::convert::Infallible;
 use std::sync::Once;
 use std::time::Duration;
 
@@ -97,7 +96,7 @@ impl Execution {
         }
         self.worker = None;
         label_output(&report::run_name(job, Runs::Seed));
-        let Ok(report) = once::until_known(|| Ok::<_, Infallible>(Run::once(job, Mode::Simulated).into()));
+        let Ok(report) = once::until_known(|| Ok::<_, !>(Run::once(job, Mode::Simulated).into()));
         if !report.run.process.must_exit() {
             // If the run left standard output locked, the test harness would block on it and never print anything.
             if !PrintCheck::start().passes(PRINT_TIMEOUT) {

@@ -28,6 +28,7 @@ mod results;
 mod running_reports;
 mod stub_notice;
 
+use std::process::ExitCode;
 use std::sync::{LazyLock, Once};
 
 use course_config::TestList;
@@ -110,8 +111,8 @@ fn run_test(test: &'static LabTest) {
         if name != test.name {
             return; // One `#[test]` may run several lab tests.
         }
-        worker::serve(&Registry { parts: &[], tests: vec![test] });
-        labsim::exit(0);
+        let status = worker::serve(&Registry { parts: &[], tests: vec![test] });
+        labsim::exit(i32::from(status != ExitCode::SUCCESS));
     }
     check_workspace();
     let _running = closing::RunningTest::begin();

@@ -157,7 +157,7 @@ fn cells(row: &str, starts: &[usize]) -> Vec<String> {
     let last = starts.last().copied().unwrap_or_default();
     let remark = (last + 1..row.len()).find(|at| begins_column(row, *at)).unwrap_or(row.len());
     let bounds = [&[0], starts, &[remark, row.len()]].concat();
-    bounds.windows(2).map(|cell| row[cell[0]..cell[1]].to_owned()).collect()
+    bounds.array_windows().map(|&[start, end]| row[start..end].to_owned()).collect()
 }
 
 /// How many source lines a diagnostic shows.

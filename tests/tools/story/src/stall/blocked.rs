@@ -119,7 +119,7 @@ impl<'a> Stall<'a> {
         let request = format!("{}'s request", self.trace.name(arrival.arrived()?.from));
         if thread.iter().any(is!(ThreadEnd)) {
             let text = format!("{} returns without replying to {request}, and no reply follows", self.who(arrival));
-            return Some(self.clue(rank, arrival, text, "")).filter(|_| self.trace.is_complete());
+            return self.trace.is_complete().then(|| self.clue(rank, arrival, text, ""));
         }
         let mut clue = self.stopped(rank, thread, in_kill)?;
         clue.lines[0].text += &format!("; it has not answered {request}");

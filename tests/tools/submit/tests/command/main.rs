@@ -279,12 +279,8 @@ fn calls_that_the_sandbox_denies_get_a_warning_and_are_packed() {
 
 #[test]
 #[ignore = "takes several seconds"]
-fn indirect_dependencies_are_found_in_the_build_layout_of_cargo_1_100() {
+fn indirect_dependencies_are_found_in_cargos_build_folder() {
     let workspace = Workspace::new();
     workspace.write_crate("log", "other.path = '../other'", "pub use other;");
-    let mut command = workspace.command("--time 0");
-    command.env("RUSTC_BOOTSTRAP", "1").env("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", "true");
-    // Cargo 1.89 has no such layout, and rejects that variable unless this one is also set.
-    command.env("CARGO_UNSTABLE_BUILD_DIR", "true");
-    assert_says(command.output().expect("it starts"), 0, &["hand-in.zip"]);
+    assert_says(workspace.command("--time 0").output().expect("it starts"), 0, &["hand-in.zip"]);
 }

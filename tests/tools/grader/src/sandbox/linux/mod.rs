@@ -4,7 +4,6 @@
 mod process;
 mod syscalls;
 
-use std::convert::Infallible;
 use std::ffi::{CString, OsStr, OsString};
 use std::fs;
 use std::io;
@@ -83,13 +82,13 @@ pub(super) fn become_confined(mechanisms: Mechanisms, policy: &Policy, words: &[
 }
 
 /// Executes the program with `execveat`, because workers are denied `execve`, which std's `exec` would use.
-fn execute(words: &[OsString]) -> Result<Infallible, Box<dyn std::error::Error>> {
+fn execute(words: &[OsString]) -> Result<!, Box<dyn std::error::Error>> {
     let variables = std::env::vars_os().map(|(name, value)| [name, value].join(OsStr::new("=")));
     let in_c = |words: &[OsString]| {
         words.iter().map(|word| CString::new(word.as_encoded_bytes())).collect::<Result<Vec<_>, _>>()
     };
     let (arguments, variables) = (in_c(words)?, in_c(&Vec::from_iter(variables))?);
-    Ok(execveat(AT_FDCWD, &arguments[0], &arguments, &variables, AtFlags::empty())?)
+    execveat(AT_FDCWD, &arguments[0], &arguments, &variables, AtFlags::empty())?
 }
 
 fn confine(mechanisms: Mechanisms, policy: &Policy) -> Result<(), Box<dyn std::error::Error>> {
