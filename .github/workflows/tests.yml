@@ -23,7 +23,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        rust: [stable, "1.89", beta]
+        rust: [stable, "1.100", beta]
     steps:
       - uses: actions/checkout@v5
       - name: Install Rust
@@ -48,6 +48,10 @@ jobs:
       - uses: Swatinem/rust-cache@v2
         with:
           key: ${{ matrix.stage }}
+      - uses: actions/setup-node@v5
+        if: matrix.stage == 'lints'
+        with:
+          node-version-file: .node-version
       - uses: mamba-org/setup-micromamba@v3
         if: matrix.stage == 'lints'
         with:

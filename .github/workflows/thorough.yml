@@ -36,7 +36,7 @@ jobs:
           fetch-depth: 0 # The upgrade check builds an earlier release from the history.
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version-file: .node-version
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none

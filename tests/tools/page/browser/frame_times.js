@@ -4,7 +4,7 @@
 "use strict";
 const path = require("node:path");
 const { pathToFileURL } = require("node:url");
-/** @type {import("playwright-core")} */
+/** @type {typeof import("playwright-core")} */
 const { chromium } = require(path.resolve("target/browser/node_modules/playwright-core"));
 const { seek } = require("./film.js");
 

@@ -5,7 +5,7 @@ const path = require("node:path");
 const { pathToFileURL } = require("node:url");
 const { drawn } = require("./reader.js");
 
-/** @type {import("playwright-core")} */
+/** @type {typeof import("playwright-core")} */
 const { chromium } = require(path.resolve("target/browser/node_modules/playwright-core"));
 
 (async () => {
