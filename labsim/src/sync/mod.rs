@@ -1,5 +1,5 @@
 //! Locks, condition variables, barriers and atomics that the simulator controls. Their names and signatures match
-//! parking_lot 0.13, or `std::sync` for the types that parking_lot does not provide.
+//! parking_lot 0.13, or `std::sync` for the types that parking_lot does not provide. Fewer of their methods are `const`.
 //!
 //! | Type | Modeled on | Purpose |
 //! |---|---|---|

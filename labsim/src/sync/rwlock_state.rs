@@ -164,6 +164,10 @@ impl Shared {
         if is_taken {
             self.state.lock().set(access, true);
             core.lock_taken(serial, place, access.sharing());
+            // While the lock is held in these modes, a waiting writer no longer keeps readers out.
+            if matches!(access, Access::Recursive | Access::Upgradable) {
+                self.readers.wake_all(core);
+            }
         }
         is_taken
     }

@@ -161,6 +161,24 @@ fn a_recursive_lock_admits_its_reader_again_while_a_writer_waits() {
 }
 
 #[test]
+fn a_recursive_reader_never_waits_while_only_readers_hold_the_lock() {
+    let scenario = || {
+        let (lock, mutex) = (RecursiveRwLock::new(()), Mutex::new(()));
+        thread::scope(|scope| {
+            let writing = lock.write();
+            scope.spawn("reads first", || drop((lock.read(), mutex.lock())));
+            scope.spawn("writer", || drop(lock.write()));
+            (0..4).for_each(|_| thread::yield_now());
+            drop(writing);
+            drop((mutex.lock(), lock.read()));
+        });
+    };
+    for seed in 0..SEARCH_SEEDS {
+        simulate(Config::seed(seed), scenario).result.unwrap_or_else(|failure| panic!("under seed {seed}: {failure}"));
+    }
+}
+
+#[test]
 fn a_reader_continues_when_the_writer_before_it_gives_up() {
     everywhere(|| {
         let number = Arc::new(RwLock::new(7));
