@@ -180,8 +180,7 @@ impl<R: BufRead> Text<R> {
         if self.error.is_none() {
             self.error = self.reader.read_line(&mut line).err();
         }
-        // Replace NUL characters, which the parser would treat as the end of the file.
-        self.line = line.replace('\0', "?");
+        self.line = line.replace(is_forbidden, "?");
         if matches!(self.line.trim_end(), "---" | "...") {
             self.line.clear();
         } else if self.line.starts_with("submission_") {
@@ -190,6 +189,11 @@ impl<R: BufRead> Text<R> {
         (self.at, self.line_count) = (0, self.line_count + 1);
         !line.is_empty()
     }
+}
+
+/// Returns true for a character that YAML does not allow in a file. The parser would stop at it, and lose its anchors.
+fn is_forbidden(letter: char) -> bool {
+    letter.is_control() && !matches!(letter, '\t' | '\n' | '\r' | '\u{85}') || matches!(letter, '\u{fffe}' | '\u{ffff}')
 }
 
 impl<R: BufRead> Iterator for Text<R> {

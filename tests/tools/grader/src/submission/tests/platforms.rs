@@ -185,6 +185,8 @@ fn an_export_of_gradescope_has_the_names_of_its_metadata() {
     assert_eq!(Vec::from_iter(times), [None, Some(1_767_261_601), None, Some(1_767_261_600)]);
     let teams = |text: &str| gradescope::teams(text.as_bytes()).unwrap();
     assert_eq!(teams(&format!("\u{feff}{}", METADATA.replace('\n', "\r\n"))), teams(METADATA));
+    let with_escape = METADATA.replace("a test", "a \x1b[1mtest \u{80}\u{ffff}");
+    assert_eq!(teams(&with_escape), teams(METADATA), "characters that YAML forbids must not hide anchors");
 }
 
 #[test]
