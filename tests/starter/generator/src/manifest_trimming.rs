@@ -97,11 +97,8 @@ pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), Str
     }
     let dependencies = table(root, "dependencies")?;
     dependencies.retain(|_, needed| needed.get("path").and_then(Item::as_str).is_none_or(has));
-    allow_cargo_lint(
-        root,
-        "unused_workspace_dependencies",
-        "Your crates may use any of the workspace's dependencies.",
-    )?;
+    allow_cargo_lint(root, "unused_workspace_dependencies", "Your crates may use any workspace dependency.")?;
+    allow_unused_dependencies(root)?; // For a crate that inherits the workspace's lints.
     let metadata = table(root, "metadata").map_err(|error| format!("Cargo.toml: {error}"))?;
     metadata.set_implicit(true);
     let raftlab = table(metadata, "raftlab").map_err(|error| format!("Cargo.toml: {error}"))?;
@@ -271,8 +268,13 @@ pub(crate) fn add_docs_alias(files: &mut Files, parts: &[&Part]) -> Result<(), S
     Ok(())
 }
 
-/// Turns off one of cargo's own lints in `parent`, a manifest or its `workspace` table, unless it already has a level.
-pub(crate) fn allow_cargo_lint(parent: &mut Table, lint: &str, reason: &str) -> Result<(), String> {
+/// Stops cargo from advising a student to remove dependencies. `parent` is a manifest or its `workspace` table.
+pub(crate) fn allow_unused_dependencies(parent: &mut Table) -> Result<(), String> {
+    allow_cargo_lint(parent, "unused_dependencies", "Your code may not need some dependencies until a later part.")
+}
+
+/// Turns off one of cargo's own lints, unless it already has a level in `parent`.
+fn allow_cargo_lint(parent: &mut Table, lint: &str, reason: &str) -> Result<(), String> {
     let lints = table(parent, "lints")?;
     lints.set_implicit(true);
     let level = Value::from("allow").decorated(" ", format!(" # {reason}"));

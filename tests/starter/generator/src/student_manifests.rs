@@ -7,7 +7,7 @@ use course_config::{Course, Part};
 use toml_edit::Item;
 
 use crate::Files;
-use crate::manifest_trimming::{allow_cargo_lint, read, write};
+use crate::manifest_trimming::{allow_unused_dependencies, read, write};
 use crate::optional_crates::TESTS_MANIFEST;
 
 /// Adapts the manifests of the crates for `parts`: turns off the repository's lints, enables unit tests, and adds a
@@ -27,12 +27,7 @@ pub(crate) fn adapt(files: &mut Files, course: &Course, parts: &[&Part]) -> Resu
 fn set_lints(files: &mut Files, path: &Path) -> Result<(), String> {
     let mut manifest = read(files, path)?;
     manifest.retain(|key, table| key != "lints" || table.get("workspace").is_none());
-    allow_cargo_lint(
-        &mut manifest,
-        "unused_dependencies",
-        "Your code may not need some dependencies until a later part.",
-    )
-    .map_err(|error| format!("{}: {error}", path.display()))?;
+    allow_unused_dependencies(&mut manifest).map_err(|error| format!("{}: {error}", path.display()))?;
     write(files, path, &manifest);
     Ok(())
 }

@@ -104,7 +104,9 @@ fn a_students_manifests_list_the_allowed_crates_and_inherit_no_lints() {
         let manifest = text(&starter, &format!("{folder}/Cargo.toml"));
         assert!(manifest.contains("\n[lints.cargo]\nunused_dependencies = \"allow\""), "{manifest}");
     }
-    assert!(text(&starter, "Cargo.toml").contains("\nunused_workspace_dependencies = \"allow\""));
+    for lint in ["unused_dependencies", "unused_workspace_dependencies"] {
+        assert!(text(&starter, "Cargo.toml").contains(&format!("\n{lint} = \"allow\"")), "{lint}");
+    }
 }
 
 #[test]
