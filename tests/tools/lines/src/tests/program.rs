@@ -10,8 +10,8 @@ use std::sync::LazyLock;
 use plumbing::build_output::{Artifact, build_options};
 use plumbing::listing_request::{ChosenTurn, Identity, Moment, Question, Relevance, Repetition, Request};
 use probed::protocol::Search;
-use story as _;
-use tempfile::TempDir; // Only the compiled programs use it.
+use story as _; // Only the compiled programs use it.
+use tempfile::TempDir;
 
 use crate::replay::{Replay, Replays};
 use crate::source::{Source, Sources};
