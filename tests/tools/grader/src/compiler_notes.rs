@@ -12,8 +12,8 @@ use crate::workspace::Workspace;
 /// The error codes that a different version of a crate could cause, such as a missing item or wrong arguments.
 const MISFITS: [&str; 8] = ["E0061", "E0277", "E0405", "E0412", "E0425", "E0432", "E0433", "E0599"];
 /// Phrases in compiler errors that indicate a file is missing from the submission.
-const MISSING_FILES: [&str; 4] =
-    ["couldn't read", "couldn't find file", "error[E0583]", "is not part of the submission"];
+const MISSING_FILES: [&str; 5] =
+    ["couldn't read", "couldn't find file", "when opening file", "error[E0583]", "is not part of the submission"];
 
 /// Returns notes that explain the compiler `messages` for the crate in `folder`. `files` contains the submission's
 /// sources.

@@ -81,7 +81,7 @@ fn a_submission_reaches_nothing_but_its_own_sources() {
     let story = desk.read("grades/students/glutton/report.txt").split("The worst run").nth(1).unwrap().to_owned();
     assert!(story.contains("more than 700 MiB"), "the run for the report has the same limit: {story}");
     assert!(desk.grade("glutton")["notes"].to_string().contains("--memory limit is 700 MiB"));
-    desk.check("pointer", "does_not_compile", 0.0, &["Permission denied"]);
+    desk.check("pointer", "does_not_compile", 0.0, &["permission denied", "only the files in raft/src"]);
     desk.check("reader", "does_not_compile", 0.0, &["Permission denied"]);
     desk.check("librarian", "does_not_compile", 0.0, &["/etc/ld.so.cache"]);
     desk.check("unsafe", "does_not_compile", 0.0, &["forbid"]);
