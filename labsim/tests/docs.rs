@@ -174,7 +174,7 @@ fn places(line: &str) -> Vec<Named<'_>> {
 }
 
 /// Returns the bare function name from the part of a stack-trace line before its source location. For example,
-/// `raft::peer::Raft::new::{{closure}} at ` gives `new`.
+/// `raft::peer::Raft::new::{closure#0} at ` gives `new`.
 fn function(before: &str) -> Option<String> {
     let before = before.strip_suffix(" at ")?.trim();
     let before = before.rsplit_once(" (").map_or(before, |(path, _arguments)| path);
