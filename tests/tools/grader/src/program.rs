@@ -155,6 +155,8 @@ impl<'a> Program<'a> {
                     words.next();
                 }
                 _ if ["--error-format", "--json", "--diagnostic-width"].iter().any(|flag| word.starts_with(flag)) => {}
+                // Cargo asks for these warnings for its own use, and `--allow` cannot turn them off.
+                _ if word.starts_with("--force-warn=") => {}
                 _ => _ = rustc.arg(word),
             }
         }
