@@ -1,5 +1,6 @@
 //! Locks, condition variables, barriers and atomics that the simulator controls. Their names and signatures match
-//! parking_lot 0.13, or `std::sync` for the types that parking_lot does not provide. Fewer of their methods are `const`.
+//! parking_lot 0.13, or `std::sync` for the types that parking_lot does not provide. Some methods that are `const`
+//! in those libraries, such as `get_mut`, are not `const` here.
 //!
 //! | Type | Modeled on | Purpose |
 //! |---|---|---|
