@@ -17,6 +17,7 @@
 //!
 //! See the `crash` example for the data that a node loses when it crashes.
 
+use std::mem::DropGuard;
 use std::panic::catch_unwind;
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -41,33 +42,24 @@ fn crash(prepare: impl FnOnce(Node, Log) + Send + 'static) -> Outcome<Vec<String
     })
 }
 
-/// Calls its function when it is dropped.
-struct OnDrop<F: FnMut()>(F);
-
-impl<F: FnMut()> Drop for OnDrop<F> {
-    fn drop(&mut self) {
-        (self.0)();
-    }
-}
-
 fn youngest_first(server: Node, log: Log) {
     let shared = Arc::new(Mutex::new(()));
     let says = move |text: &str| log.lock().push(text.to_owned());
     let (theirs, says_oldest, says_middle) = (Arc::clone(&shared), says.clone(), says.clone());
     server.spawn("oldest", move || {
-        let _first = OnDrop(|| says_oldest("oldest: drops its first value"));
-        let _second = OnDrop(|| says_oldest("oldest: drops its second value"));
+        let _first = DropGuard::new((), |()| says_oldest("oldest: drops its first value"));
+        let _second = DropGuard::new((), |()| says_oldest("oldest: drops its second value"));
         let _held = theirs.lock();
         loop {
             thread::yield_now();
         }
     });
     server.spawn("middle", move || {
-        let _only = OnDrop(|| says_middle("middle: drops its value"));
+        let _only = DropGuard::new((), |()| says_middle("middle: drops its value"));
         thread::sleep(HOUR);
     });
     server.spawn("youngest", move || {
-        let _needs_lock = OnDrop(|| {
+        let _needs_lock = DropGuard::new((), |()| {
             says("youngest: wants the lock");
             let _guard = shared.lock();
             says("youngest: has the lock");
@@ -80,7 +72,7 @@ fn nothing_to_others(server: Node, log: Log) {
     let ((tx, rx), other) = (unbounded(), Node::new("other"));
     server.spawn("worker", move || {
         tx.send("from life").expect("somebody may receive");
-        let _tries = OnDrop(|| try_all(&tx, &rx, other, &log));
+        let _tries = DropGuard::new((), |()| try_all(&tx, &rx, other, &log));
         thread::sleep(HOUR);
     });
 }

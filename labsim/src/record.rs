@@ -43,10 +43,10 @@
 //!
 //! Boundary: this module only stores events. Other crates define the event kinds that they emit.
 
+use std::mem::DropGuard;
 use std::panic::Location;
 
 use crate::base::ids::NodeId;
-use crate::base::unwinding::OnDrop;
 use crate::dispatch;
 use crate::sim::{self, Causes};
 
@@ -173,7 +173,7 @@ pub fn quietly<R>(waits: impl FnOnce() -> R) -> R {
     }
     let set_quiet = |quiet| sim::with(|core| core.set_quiet(quiet));
     let outer = set_quiet(true);
-    let _restore = OnDrop(|| {
+    let _restore = DropGuard::new((), |()| {
         set_quiet(outer);
     });
     waits()

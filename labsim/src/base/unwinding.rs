@@ -1,4 +1,4 @@
-//! Helpers for unwinding: the panic payload that ends a killed thread, and a drop guard.
+//! Helpers for unwinding: the panic payload that ends a killed thread, and its message.
 
 use std::any::Any;
 
@@ -7,22 +7,6 @@ use super::ids::CallSite;
 /// The panic payload used to unwind a killed thread, for example after its node crashes. If the program catches it, the
 /// thread is unwound again at its next call into labsim.
 pub(crate) struct Dying;
-
-/// A guard that calls a function when dropped, including during unwinding.
-pub(crate) struct OnDrop<F: FnMut()>(pub(crate) F);
-
-impl<F: FnMut()> OnDrop<F> {
-    /// Drops the guard without calling its function.
-    pub(crate) fn cancel(self) {
-        std::mem::forget(self);
-    }
-}
-
-impl<F: FnMut()> Drop for OnDrop<F> {
-    fn drop(&mut self) {
-        (self.0)();
-    }
-}
 
 /// Returns the message in a panic payload, or a placeholder if the payload is not a string.
 pub(crate) fn message(payload: &(dyn Any + Send)) -> String {

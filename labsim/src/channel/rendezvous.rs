@@ -14,12 +14,13 @@
 //!
 //! `select` is implemented in `simulated_select.rs`.
 
+use std::mem::DropGuard;
+
 use crossbeam_channel::SendTimeoutError;
 
 use super::simulated::{Channel, Queue};
 use super::simulated_select::{Claim, Selectable, Side};
 use crate::base::ids::CallSite;
-use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, WaitKind, Waiter};
 use crate::sync::Timeout;
 
@@ -190,13 +191,13 @@ impl<T> Channel<T> {
     }
 
     fn wait_for_partner(&self, core: &Core, ticket: u64, side: Side, until: Option<u64>, place: CallSite) {
-        let unwound = OnDrop(|| self.leave(core, ticket, side));
+        let unwound = DropGuard::new((), |()| self.leave(core, ticket, side));
         let waiter = core.next_wait();
         let mut queue = self.queue.lock();
         queue.meeting(ticket).expect("a meeting ends only when this thread leaves it").waiting = Some(waiter);
         drop(queue);
         core.wait(if side == Side::Send { WaitKind::HandOver } else { WaitKind::Receive }, place, until);
-        unwound.cancel();
+        DropGuard::dismiss(unwound);
     }
 
     /// Withdraws an unwinding thread from the meeting identified by `ticket`, and wakes its partner. `side` is the

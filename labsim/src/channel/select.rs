@@ -4,6 +4,7 @@
 //! which the caller must complete. The choice is made by `simulated_select.rs` in a simulation, and by crossbeam
 //! otherwise.
 
+use std::mem::DropGuard;
 use std::panic::Location;
 use std::time::Duration;
 
@@ -15,7 +16,6 @@ use super::simulated_select::{Claim, Operation, Side, await_ready, choose};
 use super::{CREATED_OUTSIDE, Receiver, ReceiverKind, Sender, SenderKind};
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
-use crate::base::unwinding::OnDrop;
 use crate::sim::{self, Core, WaitKind};
 use crate::sync::Timeout;
 use crate::time::Instant;
@@ -270,7 +270,7 @@ impl<'a> Select<'a> {
         let alarms = self.alarms.clone();
         // This thread may consume the nudge that announces a timer reset. Nudge again on exit, so that other waiting
         // threads also notice the reset.
-        let _pass_on = OnDrop(|| alarms.iter().for_each(|(_, alarm)| alarm.nudge()));
+        let _pass_on = DropGuard::new((), |()| alarms.iter().for_each(|(_, alarm)| alarm.nudge()));
         loop {
             real::check();
             if dispatch::is_dying() {

@@ -1,6 +1,7 @@
 //! Implements a simulated channel, which consists of a message queue and lists of blocked senders and receivers.
 
 use std::collections::VecDeque;
+use std::mem::DropGuard;
 use std::panic::Location;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,6 @@ use super::rendezvous::Meeting;
 use super::simulated_select::{Claim, Operation, Selectable, Side, choose};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
-use crate::base::unwinding::OnDrop;
 use crate::dispatch;
 use crate::sim::{self, Core, Owner, WaitKind, WaitList, Waiter};
 use crate::sync::{Timeout, wait_in};
@@ -151,7 +151,7 @@ impl<T> Channel<T> {
     /// Called when a sender or receiver is dropped. Dropping the last sender or the last receiver disconnects the
     /// channel.
     pub(super) fn drop_end(&self, side: Side) {
-        let _also_if_killed = OnDrop(|| self.remove_end(side));
+        let _also_if_killed = DropGuard::new((), |()| self.remove_end(side));
         dispatch::in_simulation(|core| {
             if core.config.rules.preempts_drops && !core.must_not_switch() && *self.queue.lock().ends(side) == 1 {
                 core.point(self.created_at);

@@ -8,8 +8,9 @@
 //! earliest timer expires. It then rechecks all the operations. If it selects a different operation from the one it was
 //! woken for, or is killed before selecting any, it forwards the wakeup to another waiter.
 
+use std::mem::DropGuard;
+
 use crate::base::ids::CallSite;
-use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, WaitKind, WaitList, Waiter};
 
 /// The sending or the receiving side of a channel.
@@ -130,7 +131,7 @@ pub(super) fn choose(
             operation.target.readiness_waiters().wake_all(core);
         }
         // If this thread is killed after being woken, forward the wakeup to another waiter.
-        let unwound = OnDrop(|| {
+        let unwound = DropGuard::new((), |()| {
             for Operation { target, side } in operations {
                 let was_woken = !target.list(*side).remove(waiter);
                 if was_woken {
@@ -142,7 +143,7 @@ pub(super) fn choose(
             drop(unwound);
             killed.unwind();
         }
-        unwound.cancel();
+        DropGuard::dismiss(unwound);
 
         // If another thread picked this one as its partner on a zero-capacity channel, that operation must be selected,
         // because the other thread is relying on it.
@@ -179,7 +180,7 @@ pub(super) fn await_ready(
         }
         let waiter = core.next_wait();
         lists().for_each(|list| _ = list.add(core));
-        let _leave = OnDrop(|| lists().for_each(|list| _ = list.remove(waiter)));
+        let _leave = DropGuard::new((), |()| lists().for_each(|list| _ = list.remove(waiter)));
         core.wait(WaitKind::Select, place, wakes_at(operations, until));
     }
 }

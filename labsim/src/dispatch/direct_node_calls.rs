@@ -2,10 +2,11 @@
 //! visiting thread survives if the node crashes.
 
 use std::cell::Cell;
+use std::mem::DropGuard;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use crate::base::ids::{Down, Incarnation};
-use crate::base::unwinding::{Crashed, Dying, OnDrop};
+use crate::base::unwinding::{Crashed, Dying};
 use crate::sim::Core;
 
 /// Runs `call`, which reads or changes a node's state directly from outside the node, as a test does to query a server
@@ -37,7 +38,7 @@ use crate::sim::Core;
 /// running. If `call` is waiting for something that a killed thread would have done, the wait is not interrupted.
 pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
     let outer = set_visiting(true);
-    let _restore = OnDrop(|| {
+    let _restore = DropGuard::new((), |()| {
         set_visiting(outer);
     });
     // Unwind safety: if `call` leaves the node's data partially updated, that data is never used again.
@@ -55,7 +56,7 @@ pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
 pub(crate) fn visit_host<T>(host: Incarnation, ends_with_host: bool, call: impl FnOnce() -> T) -> Result<T, Crashed> {
     let outer_host = set_host(Some(host));
     let outer_ends = set_ends_with_host(ends_with_host);
-    let _restore = OnDrop(|| {
+    let _restore = DropGuard::new((), |()| {
         set_host(outer_host);
         set_ends_with_host(outer_ends);
     });

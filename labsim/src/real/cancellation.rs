@@ -7,6 +7,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::mem::DropGuard;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -19,7 +20,7 @@ use crate::base::execution_mode::{Mode, mode, set_mode};
 use crate::base::failure::Failure;
 use crate::base::ids::Incarnation;
 use crate::base::node_clock::NodeClock;
-use crate::base::unwinding::{Dying, OnDrop};
+use crate::base::unwinding::Dying;
 use crate::world::World;
 
 thread_local! {
@@ -179,7 +180,7 @@ pub(crate) fn stay<R>(result: R) -> R {
 /// pause is deferred until the callback returns.
 pub(crate) fn observe(observer: impl FnOnce()) {
     OBSERVING.set(OBSERVING.get() + 1);
-    let _restore = OnDrop(|| OBSERVING.set(OBSERVING.get() - 1));
+    let _restore = DropGuard::new((), |()| OBSERVING.set(OBSERVING.get() - 1));
     observer();
 }
 

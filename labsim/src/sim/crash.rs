@@ -16,6 +16,7 @@
 //! scheduler resumes them during a panic of its own, so `std::thread::panicking()` is true in their destructors too.
 
 use std::cell::Cell;
+use std::mem::DropGuard;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use super::core::Core;
@@ -23,7 +24,7 @@ use super::destructors::UnwindingCounters;
 use super::slot::Status;
 use super::thread_table::ThreadTable;
 use crate::base::ids::Incarnation;
-use crate::base::unwinding::{Dying, OnDrop};
+use crate::base::unwinding::Dying;
 
 /// Tracks killed threads until they have been unwound.
 #[derive(Default)]
@@ -181,9 +182,9 @@ impl Core {
 }
 
 /// Calls `f` while `std::thread::panicking()` is true, by running it in a destructor during a short unwinding.
-fn while_panicking(f: impl FnMut()) {
+fn while_panicking(f: impl FnOnce()) {
     let _ = catch_unwind(AssertUnwindSafe(|| {
-        let _call = OnDrop(f);
+        let _call = DropGuard::new((), |()| f());
         Killed.unwind()
     }));
 }

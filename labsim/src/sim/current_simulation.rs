@@ -1,12 +1,12 @@
 //! Lets a simulated thread or a signal handler find the simulation that runs on its OS thread.
 
 use std::cell::Cell;
+use std::mem::DropGuard;
 use std::ptr::NonNull;
 
 use super::core::Core;
 use crate::base::execution_mode::{Mode, mode, set_mode};
 use crate::base::ids::CallSite;
-use crate::base::unwinding::OnDrop;
 
 thread_local! {
     static CORE: Cell<Option<NonNull<Core>>> = const { Cell::new(None) };
@@ -16,7 +16,7 @@ thread_local! {
 pub(super) fn within<R>(core: &Core, run: impl FnOnce() -> R) -> R {
     CORE.set(Some(NonNull::from(core)));
     set_mode(Mode::Simulated);
-    let _leave = OnDrop(|| {
+    let _leave = DropGuard::new((), |()| {
         set_mode(Mode::Outside);
         CORE.set(None);
     });

@@ -4,14 +4,13 @@
 //! mapping a new stack is more than a hundred times slower than reusing one. Each stack ends in a guard page.
 
 use std::cell::Cell;
+use std::mem::DropGuard;
 use std::mem::ManuallyDrop;
 use std::ptr::NonNull;
 use std::sync::{Mutex, PoisonError};
 
 use corosensei::stack::{DefaultStack, Stack as _};
 use corosensei::{Coroutine, CoroutineResult, Yielder};
-
-use crate::base::unwinding::OnDrop;
 
 /// The maximum number of stacks kept for later runs. At the default stack size, this is 256 MiB of address space, but
 /// only pages that have been touched use memory.
@@ -84,7 +83,7 @@ impl Fiber {
         // The guard restores the caller's values even if a panic propagates out of the fiber.
         let outer = CURRENT.take();
         let limit = LIMIT.replace(self.limit);
-        let _restore = OnDrop(|| {
+        let _restore = DropGuard::new((), |()| {
             CURRENT.set(outer);
             LIMIT.set(limit);
         });

@@ -4,6 +4,7 @@
 //! stall, because the inner run has its own limits. The inner run's CPU time does count toward the outer run's limit,
 //! which catches an observer that starts simulations in an endless loop.
 
+use std::mem::DropGuard;
 use std::sync::Once;
 use std::sync::atomic::Ordering;
 
@@ -12,7 +13,6 @@ use super::current_simulation::with;
 use crate::base::execution_mode::{Mode, mode, set_mode};
 use crate::base::ids::CallSite;
 use crate::base::outcome::Outcome;
-use crate::base::unwinding::OnDrop;
 
 /// A warning for users who are watching a run's output live.
 const NESTED_OUTPUT: &str = "note: from here on, printed lines may also come from separate simulations that the test \
@@ -52,7 +52,7 @@ impl Core {
             set_mode(if waits { Mode::Outside } else { Mode::Simulated });
         };
         set_waiting(true);
-        let _back = OnDrop(|| set_waiting(false));
+        let _back = DropGuard::new((), |()| set_waiting(false));
         wait()
     }
 }

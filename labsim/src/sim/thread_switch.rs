@@ -5,6 +5,7 @@
 //! is suspended, `suspend` unwinds its stack instead of returning.
 
 use std::cell::Cell;
+use std::mem::DropGuard;
 use std::panic::Location;
 
 use super::core::Core;
@@ -13,7 +14,7 @@ use super::fiber;
 use super::random_streams::Draws;
 use super::slot::{Status, WaitKind};
 use crate::base::ids::CallSite;
-use crate::base::unwinding::{self, OnDrop};
+use crate::base::unwinding;
 
 /// The running thread's most frequently used state, which is accessible without borrowing the thread table.
 #[derive(Default)]
@@ -180,7 +181,7 @@ impl Core {
     /// Runs an observer callback, preventing thread switches until it returns.
     pub(crate) fn observe<R>(&self, observer: impl FnOnce() -> R) -> R {
         let outer = self.running.is_observing.replace(true);
-        let _restore = OnDrop(|| self.running.is_observing.set(outer));
+        let _restore = DropGuard::new((), |()| self.running.is_observing.set(outer));
         observer()
     }
 

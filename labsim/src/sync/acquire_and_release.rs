@@ -6,6 +6,7 @@
 //!
 //! `mutex_state.rs` and `rwlock_state.rs` decide which simulated thread gets a lock.
 
+use std::mem::DropGuard;
 use std::panic::Location;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -16,7 +17,6 @@ use super::static_reset::Reset;
 use super::timed_lock_waits::Timeout;
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
-use crate::base::unwinding::OnDrop;
 use crate::sim::{self, Core, Owner, Point};
 use crate::{dispatch, real};
 
@@ -171,9 +171,9 @@ impl Hold<'_> {
                 && let Some(place) = core.last_taken()
             {
                 // If the thread is killed at this preemption point, the lock must still be released.
-                let killed = OnDrop(|| _ = self.release(core, is_fair));
+                let killed = DropGuard::new((), |()| _ = self.release(core, is_fair));
                 core.point_with_lock(place);
-                killed.cancel();
+                DropGuard::dismiss(killed);
             }
             if let Some(place) = self.release(core, is_fair) {
                 core.settle_observed(place);
@@ -249,7 +249,7 @@ pub fn last_section() -> Option<&'static Location<'static>> {
 pub fn brief_wait<T>(wait: impl FnOnce() -> T) -> T {
     let set = |waits_briefly| dispatch::in_simulation(|core| core.set_waits_briefly(waits_briefly));
     let outer = set(true).unwrap_or_default();
-    let _restore = OnDrop(|| _ = set(outer));
+    let _restore = DropGuard::new((), |()| _ = set(outer));
     wait()
 }
 

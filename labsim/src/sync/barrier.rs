@@ -2,11 +2,11 @@
 //!
 //! The blocking is implemented in `monitor.rs`.
 
+use std::mem::DropGuard;
 use std::panic::Location;
 
 use super::monitor::Monitor;
 use crate::base::execution_mode::{Mode, mode};
-use crate::base::unwinding::OnDrop;
 use crate::dispatch;
 use crate::sim::{self, WaitKind};
 
@@ -91,7 +91,7 @@ impl Barrier {
             None
         });
         if let Some(number) = waits_in {
-            let _unwound = OnDrop(|| {
+            let _unwound = DropGuard::new((), |()| {
                 self.round.with(|round| {
                     if round.number == number {
                         round.arrived -= 1; // This thread was killed while waiting, so it no longer counts.

@@ -6,13 +6,13 @@
 //!
 //! A simulation runs on a single OS thread, so these fields are never contended.
 
+use std::mem::DropGuard;
 use std::panic::Location;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU32};
 
 use super::timed_lock_waits::{Reservation, Timeout, take, wait_in};
 use crate::base::ids::CallSite;
-use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, Owner, Sharing, WaitKind, WaitList};
 
 const NO_USER: u32 = u32::MAX - 1;
@@ -103,7 +103,7 @@ impl Exclusive {
         if until.is_none() {
             core.report_relock(serial, place);
         }
-        let _over = OnDrop(|| self.reservation.clear_if_own(core));
+        let _over = DropGuard::new((), |()| self.reservation.clear_if_own(core));
         wait_in(&self.waiters, core, WaitKind::Lock(serial, Sharing::Exclusive), place, until);
     }
 

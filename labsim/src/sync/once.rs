@@ -7,6 +7,7 @@
 //! The blocking is implemented in `monitor.rs`.
 
 use std::fmt;
+use std::mem::DropGuard;
 use std::panic::Location;
 
 use super::monitor::Monitor;
@@ -14,7 +15,6 @@ use super::static_reset::PerRun;
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
 use crate::base::static_addresses;
-use crate::base::unwinding::OnDrop;
 use crate::dispatch;
 use crate::sim::{self, WaitKind};
 
@@ -94,9 +94,10 @@ impl Initialization {
             self.0.wake_all();
         };
         // A panic poisons the state. A crash resets it instead, so that a surviving thread can take over.
-        let unwound = OnDrop(|| end(if dispatch::is_dying() { OnceState::New } else { OnceState::Poisoned }));
+        let unwound =
+            DropGuard::new((), |()| end(if dispatch::is_dying() { OnceState::New } else { OnceState::Poisoned }));
         initialize(found);
-        unwound.cancel();
+        DropGuard::dismiss(unwound);
         end(OnceState::Done);
         dispatch::begin_operation(place); // Give the woken threads a chance to run.
     }

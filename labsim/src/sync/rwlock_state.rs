@@ -9,6 +9,7 @@
 //! - An upgrade waits only for the current readers, and takes priority over all writers.
 
 use std::cell::Cell;
+use std::mem::DropGuard;
 use std::panic::Location;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -16,7 +17,6 @@ use parking_lot::Mutex;
 
 use super::timed_lock_waits::{Reservation, Timeout, take};
 use crate::base::ids::CallSite;
-use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, Owner, Sharing, WaitKind, WaitList};
 
 /// The modes in which a read-write lock can be held.
@@ -150,7 +150,7 @@ impl Shared {
             // Count a writer as pending from its first wait until `take` returns, so that new readers queue behind it.
             if writes && pending.is_none() {
                 self.state.lock().writers_pending += 1;
-                pending = Some(OnDrop(|| {
+                pending = Some(DropGuard::new((), |()| {
                     self.state.lock().writers_pending -= 1;
                     // If this writer failed to get the lock, the threads queued behind it can proceed.
                     self.wake_next(core, false);
@@ -176,7 +176,7 @@ impl Shared {
     pub(super) fn upgrade(&self, core: &Core, place: CallSite, timeout: Timeout) -> bool {
         let serial = self.serial(core, place);
         self.state.lock().is_being_upgraded = true;
-        let _over = OnDrop(|| {
+        let _over = DropGuard::new((), |()| {
             self.state.lock().is_being_upgraded = false;
             self.wake_next(core, false);
         });
@@ -216,13 +216,13 @@ impl Shared {
     fn wait(&self, core: &Core, list: &WaitList, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         let waiter = list.add(core);
         // If this thread is killed after being woken, wake another thread so that the wakeup is not lost.
-        let unwound = OnDrop(|| {
+        let unwound = DropGuard::new((), |()| {
             list.remove(waiter);
             self.reservation.clear_if_own(core);
             self.wake_next(core, false);
         });
         let timed_out = core.wait(why, place, until);
-        unwound.cancel();
+        DropGuard::dismiss(unwound);
         self.reservation.clear_if_own(core);
         if timed_out {
             list.remove(waiter);

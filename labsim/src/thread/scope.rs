@@ -14,6 +14,7 @@ use std::any::Any;
 use std::borrow::Cow;
 use std::io;
 use std::marker::PhantomData;
+use std::mem::DropGuard;
 use std::panic::{AssertUnwindSafe, Location, RefUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,7 +27,7 @@ use super::start::{Builder, JoinHandle, Result, run_body};
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::{CallSite, Incarnation};
 use crate::base::load;
-use crate::base::unwinding::{Dying, OnDrop};
+use crate::base::unwinding::Dying;
 use crate::sim::{self, Owner, ThreadKey};
 use crate::sync::opaque;
 use crate::{dispatch, real};
@@ -85,7 +86,7 @@ pub(crate) fn open_scope<'env, N, T>(body: impl for<'scope> FnOnce(&'scope Scope
     let result = catch_unwind(AssertUnwindSafe(|| body(&scope)));
     // This frame must not be unwound until all the threads have finished. Only a bug in this crate could cause that,
     // and the guard aborts the process if it happens.
-    let abort_on_unwind = OnDrop(|| std::process::abort());
+    let abort_on_unwind = DropGuard::new((), |()| std::process::abort());
     let wait = || scope.wait_for_children(place);
     let end_of_caller = if result.is_err() && scope.mode == Mode::Simulated {
         sim::with(|core| core.holding_panic(wait))
@@ -93,7 +94,7 @@ pub(crate) fn open_scope<'env, N, T>(body: impl for<'scope> FnOnce(&'scope Scope
         wait()
     };
     scope.assert_all_ended(place);
-    abort_on_unwind.cancel();
+    DropGuard::dismiss(abort_on_unwind);
 
     if let Err(end) = end_of_caller {
         resume_unwind(end); // Drops `result`.

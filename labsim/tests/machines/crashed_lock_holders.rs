@@ -1,12 +1,13 @@
 //! Tests what a node's crash does to read-write locks, `Once` and `OnceLock` initializers, and barriers.
 
+use std::mem::DropGuard;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use labsim::node::Node;
 use labsim::sync::{Arc, Barrier, Once, OnceLock, OnceState, RwLock};
 use labsim::{FailureKind, thread};
 
-use super::{MS, OnDrop, at_a_crash, failure, let_others_run, must_hit, run_seeds};
+use super::{MS, at_a_crash, failure, let_others_run, must_hit, run_seeds};
 use crate::{spawn_on, spawn_with};
 
 // Read-write locks.
@@ -124,7 +125,7 @@ fn a_dying_destructor_writes_under_a_lock_that_other_dead_threads_read() {
         let doomed = Node::new("doomed");
         let number = read_by_three(doomed);
         spawn_on(doomed, "writer", &number, move |number| {
-            let _last = OnDrop(|| *number.write() += 1);
+            let _last = DropGuard::new((), |()| *number.write() += 1);
             thread::park();
         });
         thread::sleep(MS);
@@ -142,7 +143,7 @@ fn a_dying_destructor_reads_though_a_writer_waits() {
         let seen = Arc::new(AtomicU32::new(0));
         let (theirs, sees) = (Arc::clone(&number), Arc::clone(&seen));
         doomed.spawn("reader", move || {
-            let _last = OnDrop(|| sees.store(*theirs.read(), Ordering::Relaxed));
+            let _last = DropGuard::new((), |()| sees.store(*theirs.read(), Ordering::Relaxed));
             thread::park();
         });
         thread::sleep(MS);
@@ -162,7 +163,7 @@ fn a_dying_destructor_that_needs_a_lock_that_a_live_thread_reads_fails_the_run()
         let doomed = Node::new("doomed");
         let number = Arc::new(RwLock::new(7));
         spawn_on(doomed, "wanter", &number, move |number| {
-            let _last = OnDrop(|| drop(number.write()));
+            let _last = DropGuard::new((), |()| drop(number.write()));
             thread::park();
         });
         thread::sleep(MS);
@@ -231,7 +232,7 @@ fn a_dying_destructor_takes_over_the_initializer_of_a_dead_thread() {
         spawn_on(doomed, "began", &shared, move |shared| shared.0.call_once(thread::park));
         thread::sleep(MS);
         spawn_on(doomed, "does", &shared, move |shared| {
-            let _last = OnDrop(|| shared.0.call_once(|| shared.1.store(true, Ordering::Relaxed)));
+            let _last = DropGuard::new((), |()| shared.0.call_once(|| shared.1.store(true, Ordering::Relaxed)));
             thread::park();
         });
         thread::sleep(MS);
@@ -281,7 +282,7 @@ fn a_dying_destructor_does_not_count_at_a_barrier() {
         let doomed = Node::new("doomed");
         let barrier = Arc::new(Barrier::new(2));
         spawn_on(doomed, "dead", &barrier, move |barrier| {
-            let _last = OnDrop(|| assert!(!barrier.wait().is_leader()));
+            let _last = DropGuard::new((), |()| assert!(!barrier.wait().is_leader()));
             thread::park();
         });
         let live = spawn_with("live", &barrier, move |barrier| barrier.wait().is_leader());

@@ -1,5 +1,6 @@
 //! Tests that a crash ends scoped threads before it frees the values that they borrow, or else fails the run.
 
+use std::mem::DropGuard;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use labsim::channel::{Sender, unbounded};
@@ -8,7 +9,7 @@ use labsim::sync::{Arc, Mutex};
 use labsim::time::Duration;
 use labsim::{Config, FailureKind, simulate, thread};
 
-use super::{MS, OnDrop, SEEDS, failure, run_seeds};
+use super::{MS, SEEDS, failure, run_seeds};
 use crate::spawn_on;
 
 /// A stack value that scoped threads borrow. Dropping it while one of them still uses it aborts the process.
@@ -22,7 +23,7 @@ impl Frame {
     /// `wait`.
     pub(crate) fn use_while(&self, began: &Sender<()>, wait: impl FnOnce()) {
         self.users.fetch_add(1, Ordering::SeqCst);
-        let _last = OnDrop(|| _ = self.users.fetch_sub(1, Ordering::SeqCst));
+        let _last = DropGuard::new((), |()| _ = self.users.fetch_sub(1, Ordering::SeqCst));
         let _ = began.send(());
         wait();
     }
@@ -58,7 +59,7 @@ fn a_crash_takes_the_children_and_then_the_frame_they_borrow_from() {
                 let (began, begins) = unbounded();
                 let goes = Arc::clone(&gone);
                 let ended = node.spawn("parent", move || {
-                    let _parent = OnDrop(|| _ = goes.fetch_add(1, Ordering::SeqCst));
+                    let _parent = DropGuard::new((), |()| _ = goes.fetch_add(1, Ordering::SeqCst));
                     let frame = Frame::default();
                     thread::scope(|scope| {
                         scope.spawn("parked", || frame.use_while(&began, thread::park));
@@ -121,7 +122,7 @@ fn a_child_that_has_not_begun_is_dropped_unrun_before_the_frame() {
             let frame = Frame::default();
             thread::scope(|scope| {
                 frame.users.fetch_add(1, Ordering::SeqCst);
-                let owned = OnDrop(|| _ = frame.users.fetch_sub(1, Ordering::SeqCst));
+                let owned = DropGuard::new((), |()| _ = frame.users.fetch_sub(1, Ordering::SeqCst));
                 scope.spawn("late", move || {
                     let _owned = owned;
                     panic!("it started");
@@ -158,11 +159,11 @@ fn a_spawn_of_the_dead_never_starts_and_its_body_is_dropped_immediately() {
         let outcomes = Arc::new(std::sync::Mutex::new(Vec::new()));
         let theirs = Arc::clone(&outcomes);
         node.spawn("parent", move || {
-            let _last = OnDrop(|| {
+            let _last = DropGuard::new((), |()| {
                 let frame = Frame::default();
                 thread::scope(|scope| {
                     frame.users.fetch_add(1, Ordering::SeqCst);
-                    let owned = OnDrop(|| _ = frame.users.fetch_sub(1, Ordering::SeqCst));
+                    let owned = DropGuard::new((), |()| _ = frame.users.fetch_sub(1, Ordering::SeqCst));
                     let never = scope.spawn("never", move || drop(owned));
                     let is_dropped = frame.users.load(Ordering::SeqCst) == 0;
                     theirs.lock().unwrap().push((is_dropped, never.join().is_err()));
@@ -218,7 +219,7 @@ fn take_children_first(wait: fn()) {
     });
     (0..2).for_each(|_| begins.recv().unwrap());
     spawn_on(node, "youngest", &number, move |number| {
-        let _last = OnDrop(|| *number.lock() += 1);
+        let _last = DropGuard::new((), |()| *number.lock() += 1);
         thread::park();
     });
     thread::sleep(MS);
@@ -234,7 +235,7 @@ fn a_child_whose_destructor_needs_its_parents_lock_ends_the_run() {
             let _held = number.lock();
             thread::scope(|scope| {
                 scope.spawn("child", || {
-                    let _last = OnDrop(|| *number.lock() += 1);
+                    let _last = DropGuard::new((), |()| *number.lock() += 1);
                     thread::park();
                 });
             });
@@ -245,7 +246,7 @@ fn a_child_whose_destructor_needs_its_parents_lock_ends_the_run() {
             thread::scope(|scope| {
                 let _held = number.lock();
                 scope.spawn("child", || {
-                    let _last = OnDrop(|| *number.lock() += 1);
+                    let _last = DropGuard::new((), |()| *number.lock() += 1);
                     thread::park();
                 });
                 thread::park();
@@ -274,7 +275,7 @@ fn a_child_whose_destructor_needs_its_parents_lock_ends_the_run() {
 #[test]
 fn a_scope_in_a_destructor_that_would_have_to_wait_ends_the_run() {
     let failure = failure(1, || {
-        let _last = OnDrop(|| {
+        let _last = DropGuard::new((), |()| {
             let frame = Frame::default();
             let (began, _rx) = unbounded();
             thread::scope(|scope| _ = scope.spawn("child", || frame.use_while(&began, thread::park)));

@@ -1,6 +1,7 @@
 //! Tests how a crash ends a thread: its destructors run without affecting other threads, and catching the unwinding
 //! does not keep it alive.
 
+use std::mem::DropGuard;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
@@ -9,7 +10,7 @@ use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::time::Duration;
 use labsim::{Config, FailureKind, channel, note, select, simulate, thread};
 
-use super::{MS, OnDrop, alone, at_a_crash, failure, run, run_seeds};
+use super::{MS, alone, at_a_crash, failure, run, run_seeds};
 use crate::{spawn_on, spawn_with};
 
 // Destructors.
@@ -21,7 +22,7 @@ fn destructors_run_youngest_thread_first_before_the_crash_returns() {
         let order = Arc::new(std::sync::Mutex::new(Vec::new()));
         for age in 0..5 {
             spawn_on(node, "with a destructor", &order, move |order| {
-                let _last = OnDrop(|| order.lock().unwrap().push(age));
+                let _last = DropGuard::new((), |()| order.lock().unwrap().push(age));
                 thread::park();
             });
             thread::sleep(MS);
@@ -71,7 +72,7 @@ fn a_spawn_in_a_dying_destructor_starts_nothing() {
         let outcomes = Arc::new(std::sync::Mutex::new(Vec::new()));
         let theirs = Arc::clone(&outcomes);
         node.spawn("spawner", move || {
-            let _last = OnDrop(|| {
+            let _last = DropGuard::new((), |()| {
                 let mut outcomes = theirs.lock().unwrap();
                 outcomes.push(thread::spawn("here", || panic!("it started")).join().is_err());
                 outcomes.push(other.spawn("there", || panic!("it started")).join().is_err());
@@ -120,7 +121,7 @@ fn notes_and_writes_in_a_dying_destructor_are_void() {
         let node = Node::new("doomed");
         node.spawn("writer", || {
             let disk = Node::current().unwrap().disk();
-            let _last = OnDrop(|| {
+            let _last = DropGuard::new((), |()| {
                 note!("last", "words");
                 disk.append("log", b"too late");
                 disk.sync();
@@ -141,7 +142,7 @@ fn a_dying_destructor_does_not_sleep() {
     let (before, after) = run(1, || {
         let node = Node::new("doomed");
         node.spawn("sleeper", || {
-            let _last = OnDrop(|| thread::sleep(1000 * MS));
+            let _last = DropGuard::new((), |()| thread::sleep(1000 * MS));
             thread::park();
         });
         thread::sleep(MS);
@@ -163,7 +164,7 @@ fn a_dying_destructor_gets_a_lock_of_another_dead_thread() {
             let locks = Arc::clone(&locks);
             node.spawn("holder", move || {
                 let wanted = Arc::clone(&locks);
-                let _last = OnDrop(|| {
+                let _last = DropGuard::new((), |()| {
                     if at > 0 {
                         *wanted[at - 1].lock() += 1;
                     }
@@ -190,7 +191,7 @@ fn a_dying_destructor_that_needs_a_lock_of_a_live_node_fails_the_run() {
         });
         thread::sleep(MS);
         doomed.spawn("wanter", move || {
-            let _last = OnDrop(|| drop(lock.lock()));
+            let _last = DropGuard::new((), |()| drop(lock.lock()));
             thread::park();
         });
         thread::sleep(MS);
@@ -213,7 +214,7 @@ fn dying_destructors_that_need_each_others_locks_fail_the_run() {
         for at in 0..2 {
             spawn_on(node, "holder", &locks, move |locks| {
                 let _held = locks[at].lock();
-                let _last = OnDrop(|| drop(locks[1 - at].lock()));
+                let _last = DropGuard::new((), |()| drop(locks[1 - at].lock()));
                 thread::park();
             });
         }
@@ -229,7 +230,7 @@ fn a_dying_destructor_that_waits_for_a_condition_fails_the_run() {
         let node = Node::new("doomed");
         node.spawn("waiter", || {
             let (lock, never) = (Mutex::new(()), Condvar::new());
-            let _last = OnDrop(|| never.wait(&mut lock.lock()));
+            let _last = DropGuard::new((), |()| never.wait(&mut lock.lock()));
             thread::park();
         });
         thread::sleep(MS);
@@ -244,7 +245,7 @@ fn a_destructor_that_panics_while_its_thread_dies_fails_the_run() {
         let failure = failure(1, || {
             let node = Node::new("doomed");
             node.spawn("panicker", || {
-                let _last = OnDrop(|| panic!("from a destructor"));
+                let _last = DropGuard::new((), |()| panic!("from a destructor"));
                 thread::park();
             });
             thread::sleep(MS);
@@ -264,7 +265,7 @@ fn what_is_unwound_when_the_run_is_over_cannot_fail_it() {
         for end in ends {
             labsim::check(move || {
                 thread::spawn("guarded", move || {
-                    let _last = OnDrop(end);
+                    let _last = DropGuard::new((), move |()| end());
                     thread::park();
                 });
             });

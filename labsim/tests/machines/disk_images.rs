@@ -1,6 +1,7 @@
 //! Tests disk images, which are copies of the synced data that a crash would leave on a disk.
 
 use std::hash::{BuildHasher, RandomState};
+use std::mem::DropGuard;
 use std::sync::Mutex as Plain;
 
 use labsim::disk::{self, Change, Image};
@@ -8,7 +9,7 @@ use labsim::node::Node;
 use labsim::sync::Arc;
 use labsim::{Config, rand, run_real, simulate, thread};
 
-use super::{OnDrop, run, run_seeds};
+use super::{run, run_seeds};
 
 fn image(files: &[(&str, &[u8])]) -> Image {
     files.iter().copied().collect()
@@ -152,7 +153,7 @@ fn a_dying_thread_restores_nothing() {
         let (dead, alive) = (Node::new("dead"), Node::new("alive"));
         dead.spawn("restorer", move || {
             let disk = alive.disk();
-            let _restores = OnDrop(move || disk.restore(&image(&[("a", b"by the dead")])));
+            let _restores = DropGuard::new((), move |()| disk.restore(&image(&[("a", b"by the dead")])));
             thread::park();
         });
         thread::sleep(super::MS);

@@ -1,5 +1,6 @@
 //! Tests the messages and source locations in the reports of failed runs.
 
+use std::mem::DropGuard;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use labsim::node::Node;
@@ -356,7 +357,7 @@ fn a_panic_that_is_caught_fails_the_run_all_the_same() {
 fn a_destructor_that_panics_during_a_panic_does_not_hide_the_first() {
     alone(|| {
         let failure = failure(1, || {
-            let _last = super::OnDrop(|| panic!("the second"));
+            let _last = DropGuard::new((), |()| panic!("the second"));
             panic!("the first");
         });
         assert_says(&failure, FailureKind::Panic, &["the first"]);
@@ -366,7 +367,7 @@ fn a_destructor_that_panics_during_a_panic_does_not_hide_the_first() {
 #[test]
 fn a_destructor_that_waits_during_a_panic_does_not_hang() {
     let failure = failure(1, || {
-        let _last = super::OnDrop(thread::park);
+        let _last = DropGuard::new((), |()| thread::park());
         panic!("the first");
     });
     assert_says(&failure, FailureKind::Panic, &["the first"]);

@@ -42,6 +42,7 @@ mod stalls;
 mod stranded_visits;
 mod tolerated_hazards;
 
+use std::mem::DropGuard;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use labsim::node::Node;
@@ -109,21 +110,12 @@ fn failure_of<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send
 }
 
 /// Runs `destructor` during a crash, as a thread named `dying` unwinds on a new node named `doomed`.
-fn at_a_crash(destructor: impl FnMut() + Send + 'static) {
+fn at_a_crash(destructor: impl FnOnce() + Send + 'static) {
     let node = Node::new("doomed");
     node.spawn("dying", move || {
-        let _last = OnDrop(destructor);
+        let _last = DropGuard::new((), |()| destructor());
         thread::park();
     });
     thread::sleep(MS);
     node.crash();
-}
-
-/// A guard that calls its closure when it is dropped.
-struct OnDrop<F: FnMut()>(F);
-
-impl<F: FnMut()> Drop for OnDrop<F> {
-    fn drop(&mut self) {
-        (self.0)();
-    }
 }

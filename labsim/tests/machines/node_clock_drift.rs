@@ -1,11 +1,13 @@
 //! Tests that a node's threads follow the node's own clock, and everything else follows the simulation's clock.
 
+use std::mem::DropGuard;
+
 use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex, RwLock};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, channel, links, note, rand, simulate, thread};
 
-use super::{MS, OnDrop, SEEDS, failure, run, run_seeds};
+use super::{MS, SEEDS, failure, run, run_seeds};
 use crate::spawn_with;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -308,7 +310,7 @@ fn a_dying_thread_changes_no_clock() {
     run_seeds(|| {
         let (doomed, other) = (Node::new("doomed"), Node::new("other"));
         doomed.spawn("doomed", move || {
-            let _last = OnDrop(|| other.advance_clock(1000 * SECOND));
+            let _last = DropGuard::new((), |()| other.advance_clock(1000 * SECOND));
             thread::park();
         });
         thread::sleep(MS);

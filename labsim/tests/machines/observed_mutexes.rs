@@ -1,5 +1,6 @@
 //! Tests `Mutex::observed`, which publishes its value to listeners at each unlock, and listeners that fail the run.
 
+use std::mem::DropGuard;
 use std::sync::Mutex as Plain;
 
 use labsim::node::{self, Crashed, Node, NodeId};
@@ -264,8 +265,8 @@ fn fail_does_not_return_and_stops_all_threads() {
 #[test]
 fn the_first_failure_wins() {
     let failure = failure(1, || {
-        let _last = super::OnDrop(|| labsim::fail("the second", 2));
-        let theirs = super::OnDrop(|| labsim::fail("the third", 3));
+        let _last = DropGuard::new((), |()| labsim::fail("the second", 2));
+        let theirs = DropGuard::new((), |()| labsim::fail("the third", 3));
         thread::spawn("other", move || {
             let _theirs = theirs;
             thread::park();

@@ -3,6 +3,7 @@
 //! These tests do not depend on the machine's speed. They only join threads that are guaranteed to end, and wait for
 //! events that are guaranteed to happen. A test reaches `TIMEOUT` only if it hangs.
 
+use std::mem::DropGuard;
 use std::sync::Mutex as Plain;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
@@ -11,8 +12,8 @@ use labsim::sync::{Arc, Barrier, Condvar, Mutex, Once, OnceState, RwLock};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, Failure, FailureKind, channel, links, note, run_real, thread, watch};
 
+use super::MS;
 use super::crashed_scoped_threads::Frame;
-use super::{MS, OnDrop};
 use crate::{spawn_on, spawn_with};
 
 /// The time limit after which a run counts as hung.
@@ -50,7 +51,7 @@ fn ends_in(wait: impl Fn() + Clone + Send + 'static) {
             let (tx, rx) = channel::unbounded();
             let (wait, dropped) = (wait.clone(), Arc::new(AtomicBool::new(false)));
             let ended = spawn_on(node, "waiter", &dropped, move |dropped| {
-                let _last = OnDrop(|| dropped.store(true, Ordering::SeqCst));
+                let _last = DropGuard::new((), |()| dropped.store(true, Ordering::SeqCst));
                 tx.send(()).unwrap();
                 wait();
             });
@@ -146,7 +147,7 @@ fn a_dead_thread_finishes_what_it_has_selected() {
 #[test]
 fn a_selection_in_a_dying_destructor_does_not_wait() {
     ends_in(|| {
-        let _last = OnDrop(|| {
+        let _last = DropGuard::new((), |()| {
             let (tx, rx) = channel::bounded::<u32>(0);
             let received = labsim::select! { recv(rx) -> message => message.is_ok() };
             let sent = labsim::select! { send(tx, 1) -> sent => sent.is_ok() };
@@ -247,7 +248,7 @@ fn a_dead_parent_waits_for_a_child_that_makes_no_call() {
         let is_past_calls = Arc::new(AtomicBool::new(false));
         let (is_busy, (began, _begins)) = (Arc::clone(&is_past_calls), channel::unbounded());
         let parent = node.spawn("parent", move || {
-            let _last = OnDrop(|| goes.store(true, Ordering::SeqCst));
+            let _last = DropGuard::new((), |()| goes.store(true, Ordering::SeqCst));
             let frame = Frame::default();
             thread::scope(|scope| {
                 scope.spawn("busy", || {
@@ -316,7 +317,7 @@ fn a_dead_incarnation_cannot_change_its_disk() {
         let theirs = (Arc::clone(&released), Arc::clone(&died));
         let ended = node.spawn("deaf", move || {
             let disk = node.disk();
-            let _last = OnDrop(|| {
+            let _last = DropGuard::new((), |()| {
                 disk.append("log", b" from a destructor");
                 disk.sync();
             });
@@ -396,7 +397,7 @@ fn remaining_threads_end_with_the_run() {
     run(move || {
         let (tx, rx) = channel::unbounded();
         Node::new("S0").spawn("left over", move || {
-            let _last = OnDrop(|| theirs.store(true, Ordering::SeqCst));
+            let _last = DropGuard::new((), |()| theirs.store(true, Ordering::SeqCst));
             tx.send(()).unwrap();
             thread::sleep(FOREVER);
         });
@@ -575,7 +576,7 @@ fn a_paused_thread_ends_with_the_run() {
     run(move || {
         let node = Node::new("left over");
         node.spawn("left over", move || {
-            let _last = OnDrop(|| theirs.store(true, Ordering::SeqCst));
+            let _last = DropGuard::new((), |()| theirs.store(true, Ordering::SeqCst));
             node.pause();
         });
         wait_until(|| node.is_paused());

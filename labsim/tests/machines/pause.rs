@@ -1,6 +1,7 @@
 //! Tests pausing a node: its threads stop, nothing is lost, and messages are received once it is resumed.
 
 use std::collections::BTreeSet;
+use std::mem::DropGuard;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use labsim::channel::RecvTimeoutError;
@@ -9,7 +10,7 @@ use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::time::Instant;
 use labsim::{Config, FailureKind, channel, rand, simulate, thread, watch};
 
-use super::{MS, OnDrop, count_steps, failure, run, run_seeds};
+use super::{MS, count_steps, failure, run, run_seeds};
 use crate::spawn_on;
 
 // A paused node does not run.
@@ -217,7 +218,7 @@ fn a_crash_of_a_paused_node_ends_its_threads_and_its_pause() {
         let spawn = |body: fn()| {
             let (dropped, lock) = (Arc::clone(&dropped), Arc::clone(&lock));
             node.spawn("doomed", move || {
-                let _last = OnDrop(|| {
+                let _last = DropGuard::new((), |()| {
                     dropped.fetch_add(1, Ordering::Relaxed);
                 });
                 let _held = lock.try_lock();
@@ -250,7 +251,7 @@ fn a_dying_thread_pauses_and_resumes_no_node() {
         let (doomed, runs, paused) = (Node::new("doomed"), Node::new("runs"), Node::new("paused"));
         paused.pause();
         doomed.spawn("doomed", move || {
-            let _last = OnDrop(|| {
+            let _last = DropGuard::new((), |()| {
                 runs.pause();
                 paused.resume();
             });
@@ -272,7 +273,7 @@ fn the_end_of_a_run_ends_paused_threads_too() {
             let theirs = [Arc::clone(&theirs), theirs];
             for (theirs, body) in theirs.into_iter().zip([thread::park as fn(), thread::yield_now]) {
                 node.spawn("left over", move || {
-                    let _last = OnDrop(|| {
+                    let _last = DropGuard::new((), |()| {
                         theirs.fetch_add(1, Ordering::Relaxed);
                     });
                     loop {
