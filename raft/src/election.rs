@@ -247,7 +247,7 @@ mod tests {
         let mut state = server(4, Some(B));
         state.begin_election();
         assert_eq!((state.current_term, state.voted_for), (5, Some(ME)));
-        assert!(matches!(&state.role, Role::Candidate { votes } if votes.is_empty()), "it is not saved yet");
+        std::assert_matches!(&state.role, Role::Candidate { votes } if votes.is_empty(), "it is not saved yet");
         assert!(state.unsaved.hard_state);
         state.check_invariants();
     }
@@ -336,7 +336,7 @@ mod tests {
 
         state.unsaved.hard_state = false;
         state.handle_vote_reply(B, &asked, &RequestVoteReply { term: 9, granted: false });
-        assert!(matches!(state.role, Role::Follower));
+        std::assert_matches!(state.role, Role::Follower);
         assert_eq!((state.current_term, state.voted_for), (9, None));
         assert!(state.unsaved.hard_state);
         state.check_invariants();

@@ -69,7 +69,7 @@ pub(crate) fn changes_members() -> Result<()> {
         let client = Node::new("client");
         let ends = nodes[INITIAL_SERVERS..].iter().map(|node| network.end(client, *node)).collect();
         let put = client.spawn("client", move || Clerk::new(ends).put("key", "value")).join();
-        assert!(matches!(put, Ok(Ok(()))), "a put to the new members failed");
+        std::assert_matches!(put, Ok(Ok(())), "a put to the new members failed");
     });
     outcome.result.map_err(|failure| {
         let why = failure.message.lines().next().unwrap_or_default();

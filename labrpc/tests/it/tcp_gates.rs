@@ -142,7 +142,7 @@ fn each_outage_of_a_server_is_reported_once() {
         (host.end(&address), || caller.log.lock().iter().filter(|line| line.contains("refused")).count());
     for outage in 1..=2 {
         (0..3).for_each(|_| assert_eq!(call(&end, "outer"), Err(CallError::Lost)));
-        assert!(matches!(end.last_error(), Some(ConnectionError::Unreachable(_))));
+        std::assert_matches!(end.last_error(), Some(ConnectionError::Unreachable(_)));
         assert_eq!(dials(), outage);
         let serving = tcp::Server::bind(&address).unwrap().serve(Service::new().method("outer", |()| 7_u64));
         assert_eq!(call(&end, "outer"), Ok(7));

@@ -105,7 +105,7 @@ fn a_damaged_or_missing_file_is_reported() {
     for (is_blob, is_removed) in [(false, false), (false, true), (true, false), (true, true)] {
         let folder = tempfile::tempdir().unwrap();
         let disk = Disk::open(&folder).unwrap();
-        assert!(matches!(Disk::open(&folder), Err(OpenError::InUse { process: Some(_), .. })));
+        std::assert_matches!(Disk::open(&folder), Err(OpenError::InUse { process: Some(_), .. }));
         disk.replace_staged("snapshot", disk.stage(&[&vec![1; LARGE]]));
         disk.sync();
         drop(disk);
@@ -117,7 +117,7 @@ fn a_damaged_or_missing_file_is_reported() {
         }
         let before = fs::read(&path).ok();
         let error = Disk::open(&folder).err();
-        assert!(matches!(&error, Some(OpenError::Damaged { file, .. }) if *file == path), "{error:?}");
+        std::assert_matches!(&error, Some(OpenError::Damaged { file, .. }) if *file == path);
         assert!(fs::read(&path).ok() == before);
     }
 }
@@ -176,7 +176,7 @@ fn damage_is_rejected_or_else_reported_and_kept_aside() {
         let log = match Disk::open(&folder) {
             Ok(disk) => disk.read("log"),
             Err(error) => {
-                assert!(matches!(error, OpenError::Damaged { .. }), "{name} at {at}: {error}");
+                std::assert_matches!(error, OpenError::Damaged { .. }, "{name} at {at}: {error}");
                 assert!(fs::read(&path).unwrap() == journal, "{name} at {at}");
                 let is_like_a_crash = ["zeros to the end", "a shorter file"].contains(name) && at >= syncs[0].0;
                 assert!(!is_like_a_crash, "{name} at {at} is refused");
@@ -209,7 +209,7 @@ fn a_folder_is_read_while_it_is_open() {
     assert!(disk::read_folder(&folder).unwrap() == synced.into());
     assert_eq!(disk::read_folder_id(&folder).unwrap(), disk.id());
     fs::write(blobs(folder.path()).remove(0), vec![2; LARGE]).unwrap();
-    assert!(matches!(disk::read_folder(&folder), Err(OpenError::Damaged { .. })));
+    std::assert_matches!(disk::read_folder(&folder), Err(OpenError::Damaged { .. }));
 }
 
 #[cfg(unix)]
@@ -302,5 +302,5 @@ fn read_folder_reports_a_missing_large_file_as_damage() {
     disk.replace_staged("a", disk.stage(&[&vec![0; LARGE]]));
     disk.sync();
     fs::remove_file(&blobs(folder.path())[0]).unwrap();
-    assert!(matches!(disk::read_folder(folder.path()), Err(OpenError::Damaged { .. })));
+    std::assert_matches!(disk::read_folder(folder.path()), Err(OpenError::Damaged { .. }));
 }

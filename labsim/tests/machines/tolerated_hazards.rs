@@ -83,7 +83,7 @@ fn a_thread_that_has_missed_its_notification_continues_waiting() {
         waiter.join().unwrap();
     };
     let (seen, failure) = tolerating(true, program);
-    assert!(matches!((&seen[..], failure), ([(HazardKind::MissedNotification, _)], None)), "{seen:?} {failure:?}");
+    std::assert_matches!((&seen[..], failure), ([(HazardKind::MissedNotification, _)], None));
     assert_eq!(tolerating(false, program).1, Some(FailureKind::Stuck));
 }
 

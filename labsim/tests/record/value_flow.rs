@@ -69,7 +69,7 @@ fn a_wait_is_recorded_once_with_its_end_and_the_section_that_notifies() {
     });
     let waits = Vec::from_iter(record.events.iter().filter(|event| event.text_of("waits_for") == Some("condvar")));
     assert_eq!(waits.len(), 1);
-    assert!(matches!(waits[0].field("until_us"), Some(Value::Fraction(until)) if *until >= 20e6), "{waits:?}");
+    std::assert_matches!(waits[0].field("until_us"), Some(Value::Fraction(until)) if *until >= 20e6);
     let sections = record.events.iter().filter(|event| event.kind == flow::KIND && event.field("lock").is_some());
     assert_eq!(Vec::from_iter(sections.map(|section| section.field("notifies").is_some())), [false, true, false]);
 

@@ -61,7 +61,7 @@ fn a_candidate_follows_the_leader_of_its_term_2a() {
     let mut state = server(0, None);
     state.begin_election();
     state.handle_append_entries(&heartbeat(1));
-    assert!(matches!(state.role, Role::Follower));
+    std::assert_matches!(state.role, Role::Follower);
     assert_eq!(state.voted_for, Some(ME), "its vote in this term is given, and stays given");
     state.check_invariants();
 }
@@ -71,7 +71,7 @@ fn a_candidate_does_not_follow_a_stale_leader_2a() {
     let mut state = server(4, None);
     state.begin_election();
     state.handle_append_entries(&heartbeat(4));
-    assert!(matches!(state.role, Role::Candidate { .. }));
+    std::assert_matches!(state.role, Role::Candidate { .. });
 }
 
 /// A leader steps down when an AppendEntries reply carries a higher term (AllServers.2).

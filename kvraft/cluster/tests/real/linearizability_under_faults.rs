@@ -155,6 +155,11 @@ fn play_and_check(rounds: usize) {
         load(round, &format!("--gets=100 --calls={KEYS} {PATIENT}")).unwrap();
         let calls = history_reader::parse(&std::fs::read_to_string(history(round)).unwrap()).unwrap();
         let verdict = linear::check(Model::KeyValue, &calls, &Limits::default()).verdict;
-        assert!(matches!(verdict, Verdict::Linearizable), "cargo lab history --model kv {}", history(round).display());
+        std::assert_matches!(
+            verdict,
+            Verdict::Linearizable,
+            "cargo lab history --model kv {}",
+            history(round).display()
+        );
     }
 }

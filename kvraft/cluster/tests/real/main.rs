@@ -45,7 +45,7 @@ fn run(words: &[&str], input: &str) -> Result<String, String> {
     process.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
     let output = process.wait_with_output().unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert!(matches!(output.status.code(), Some(0..=2)), "{words:?}: {}: {text}", output.status);
+    std::assert_matches!(output.status.code(), Some(0..=2), "{words:?}: {}: {text}", output.status);
     if output.status.success() { Ok(text) } else { Err(text) }
 }
 

@@ -30,7 +30,7 @@ impl RaftGroup {
         setup: &Setup,
         constructor: impl Fn(&Host, Start) -> Arc<dyn Server> + Send + Sync + 'static,
     ) -> RaftGroup {
-        assert!(matches!(setup.service, Service::KeyValue { .. }), "group `{name}` needs `Setup::key_value`");
+        std::assert_matches!(setup.service, Service::KeyValue { .. }, "group `{name}` needs `Setup::key_value`");
         assert!(!name.is_empty() || testbed.next_group() == 0, "only the first group of a test can be unnamed");
         let name = Some(name).filter(|name| !name.is_empty());
         let setup = setup.kept_in_group(testbed.next_group() + 1);

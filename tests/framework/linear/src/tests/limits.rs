@@ -57,7 +57,7 @@ fn appends_that_wait_for_a_long_time_are_not_tried_before_every_put() {
 #[test]
 fn a_history_that_exceeds_a_limit_is_unknown() {
     let broken = judged(&hard(10), Limits::default());
-    assert!(matches!(broken.verdict, Verdict::Broken(_)), "{broken:?}");
+    std::assert_matches!(broken.verdict, Verdict::Broken(_));
     let cases = [
         (Limits { steps: Some(500), ..Limits::default() }, "the search did not finish within 500 steps"),
         (Limits { memory: 20_000, ..Limits::default() }, "the search reached its memory limit of 20000 bytes"),
@@ -107,7 +107,7 @@ fn a_judgement_is_the_same_each_time() {
         history.push(get(9, key, if key < "c" { "0;1;2;3;4;5;" } else { "0;1;2;" }, 101, 102));
     }
     let first = check(Model::KeyValue, &history, &Limits::default());
-    assert!(matches!(&first.verdict, Verdict::Broken(breach) if breach.key.as_deref() == Some("c")), "{first:?}");
+    std::assert_matches!(&first.verdict, Verdict::Broken(breach) if breach.key.as_deref() == Some("c"));
     for threads in [1, 1, 2, 4] {
         let again = check(Model::KeyValue, &history, &Limits { threads, ..Limits::default() });
         assert_eq!(again.verdict, first.verdict);

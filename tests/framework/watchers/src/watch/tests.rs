@@ -381,7 +381,7 @@ fn an_earlier_or_later_vote_for_the_same_server_does_not_make_a_pre_vote_real() 
             let mut assert_pre_vote = |model: &mut ClusterModel, from, to, payload: RaftMessage<'_>| {
                 let event = MessageEvent { at: labsim::elapsed(), call: 9, from, to, leaves: true, payload, own: &() };
                 let kind = pre_votes.classify(model, &event);
-                assert!(matches!(kind, MessageKind::PreVote(_)), "the message from {from} is {kind:?}");
+                std::assert_matches!(kind, MessageKind::PreVote(_), "the message from {from} is {kind:?}");
             };
             let request = request_vote(2, S0, id(0, 0));
             assert_pre_vote(&mut play.watchers.model, S0, S1, RaftMessage::RequestVote(&request));

@@ -132,7 +132,7 @@ with     if HABIT { later } else { now }
         let [first, second] = &StepBug::parse_all(TEXT).unwrap()[..] else { panic!("there are two entries") };
         assert_eq!(first.edits[0].with, r#"if crate::has_habit("late") { later } else { now }"#);
         assert_eq!((&first.detection, first.quote.as_deref()), (&Detection::Failure, Some("and when")));
-        assert!(matches!(&second.detection, Detection::Warning { tests, .. } if tests == &["one_2a", "two_2a"]));
+        std::assert_matches!(&second.detection, Detection::Warning { tests, .. } if tests == &["one_2a", "two_2a"]);
         assert_eq!((&*second.name, &*second.test, second.edits.len()), ("late", "step_two_2a", 0));
     }
 
@@ -141,7 +141,7 @@ with     if HABIT { later } else { now }
         let text = "# late: a heartbeat is late\n# Test:   one_2a\n# Result: heartbeat-late\n";
         let [bug] = &StepBug::parse_all(text).unwrap()[..] else { panic!("there is one entry") };
         assert_eq!((&*bug.test, &bug.quote), ("one_2a", &None));
-        assert!(matches!(&bug.detection, Detection::Warning { tests, .. } if tests == &["one_2a"]));
+        std::assert_matches!(&bug.detection, Detection::Warning { tests, .. } if tests == &["one_2a"]);
     }
 
     #[test]

@@ -84,7 +84,7 @@ fn a_script_keeps_the_fault_that_its_expectation_needs() {
         |lab: &Lab| assert!(has_stepped_down(lab)),
     ] {
         let saved = smallest(test(Setup::reliable(3), body));
-        assert!(matches!(texts(&saved)[..], [cut] if cut.ends_with(" is cut off")), "{}", saved.file);
+        std::assert_matches!(texts(&saved)[..], [cut] if cut.ends_with(" is cut off"), "{}", saved.file);
         assert_eq!(saved.file.neighbour, None);
     }
 }

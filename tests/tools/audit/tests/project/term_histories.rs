@@ -19,7 +19,7 @@ fn check(servers: usize, body: fn(&Lab)) {
     let test = test_with(servers, body);
     for seed in 0..10 {
         let outcome = run_once(test, seed).outcome;
-        assert!(matches!(outcome, Outcome::Passed), "seed {seed}: {outcome:?}");
+        std::assert_matches!(outcome, Outcome::Passed, "seed {seed}: {outcome:?}");
     }
 }
 

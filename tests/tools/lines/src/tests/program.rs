@@ -182,7 +182,7 @@ impl Answer {
     #[track_caller]
     pub(super) fn marks(self, code: &str) -> Self {
         let marked = Vec::from_iter(self.0.lines().filter(|line| line.starts_with('>')));
-        assert!(matches!(marked[..], [line] if line.contains(code)), "the mark is on {marked:?}");
+        std::assert_matches!(marked[..], [line] if line.contains(code), "the mark is on {marked:?}");
         self
     }
 }

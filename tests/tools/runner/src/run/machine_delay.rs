@@ -76,7 +76,7 @@ mod tests {
             assert!(excused(failed(kind), idle).failure().is_some(), "{kind:?}");
         }
         let unknown = excused(failed(Kind::Liveness), busy).outcome;
-        assert!(matches!(unknown, Outcome::Unknown(why) if why == "the OS delayed threads by 70 ms; no leader"));
+        std::assert_matches!(unknown, Outcome::Unknown(why) if why == "the OS delayed threads by 70 ms; no leader");
     }
 
     #[test]

@@ -353,7 +353,7 @@ fn a_frozen_shard_is_left_only_if_its_delete_is_missing_after_a_recovery_and_at_
         })
     };
     let left = warnings(true, false);
-    assert!(matches!(&left[..], [(finding, _)] if finding.definition() == super::FROZEN_SHARD_LEFT), "{left:?}");
+    std::assert_matches!(&left[..], [(finding, _)] if finding.definition() == super::FROZEN_SHARD_LEFT);
     assert!(left[0].0.sentence().starts_with("g2 froze shard"), "{left:?}");
     assert!(warnings(true, true).is_empty() && warnings(false, false).is_empty());
 }
