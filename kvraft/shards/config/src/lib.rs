@@ -18,6 +18,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+/// Makes cargo rebuild this crate for each workspace that shares a build folder; see `.cargo/config.toml`.
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
+
 /// The number of shards, which never changes.
 pub const SHARD_COUNT: usize = 12;
 /// The group that holds all shards before any shard has moved.

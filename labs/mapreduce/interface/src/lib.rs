@@ -11,6 +11,9 @@ use std::io;
 
 pub use self::pairs::{Pair, decode, encode};
 
+/// Makes cargo rebuild this crate for each workspace that shares a build folder; see `.cargo/config.toml`.
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
+
 /// The result of a worker. Use `?` to propagate any error, or `Err("message".into())` to create one from a string.
 pub type WorkerResult = Result<(), Box<dyn std::error::Error + Send + Sync>>;
 

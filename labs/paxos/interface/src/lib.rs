@@ -10,3 +10,6 @@ pub use self::interface::{KeyValue, PutError, Version, Versioned};
 pub use self::message::{
     ACCEPT, Accept, AcceptReply, Ballot, PREPARE, Prepare, PrepareReply, Promise, Proposal, Refusal, State,
 };
+
+/// Makes cargo rebuild this crate for each workspace that shares a build folder; see `.cargo/config.toml`.
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");

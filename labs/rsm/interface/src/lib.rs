@@ -8,3 +8,6 @@ mod machine;
 
 pub use self::interface::{KeyValue, PutError, Version, Versioned};
 pub use self::machine::{Machine, NoResult};
+
+/// Makes cargo rebuild this crate for each workspace that shares a build folder; see `.cargo/config.toml`.
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");

@@ -33,6 +33,9 @@ pub use self::text_decoding::decode;
 use self::text_decoding::text::with_encoding_advice;
 use linear::{Clock, Model, Operation, abbreviated, quoted};
 
+/// Makes cargo rebuild this crate for each workspace that shares a build folder; see `.cargo/config.toml`.
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
+
 /// The error for a file that cannot be read as a history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Malformed {

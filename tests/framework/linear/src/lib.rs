@@ -66,3 +66,6 @@ pub use checker::{Breach, BreachKind, Judgement, Limits, Verdict, check};
 pub use history::{Call, Clock, Model, Operation, Outcome, abbreviated, quoted};
 pub use initial_value_guess::missing_initial;
 pub use model::may_end_in;
+
+/// Makes cargo rebuild this crate for each workspace that shares a build folder; see `.cargo/config.toml`.
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");

@@ -27,3 +27,6 @@ pub use self::parse::ParseError;
 pub use self::script::{Part, Script, Setting};
 pub use self::step::{Action, Change, Event, Link, Moment, Network, Phase, Repeat, Rpc, Step, Target};
 pub use self::thread_stall::{StateField, ThreadStall, Threads};
+
+/// Makes cargo rebuild this crate for each workspace that shares a build folder; see `.cargo/config.toml`.
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");

@@ -31,6 +31,9 @@ use serde::{Deserialize, Serialize};
 
 pub use self::access::{Access, find_accesses};
 
+/// Makes cargo rebuild this crate for each workspace that shares a build folder; see `.cargo/config.toml`.
+const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
+
 /// A line that contains this text, usually in a comment, is not reported.
 pub const ALLOW: &str = "lab: allow";
 

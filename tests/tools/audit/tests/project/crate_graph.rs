@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 
 use serde::Deserialize;
 
-use super::root;
+use super::{project_file, root};
 
 #[derive(Deserialize)]
 pub(crate) struct Package {
@@ -111,4 +111,23 @@ fn independent_crates_stay_independent() {
             }
         }
     }
+}
+
+/// Cargo takes a crate from any workspace that shares its build folder, unless the crate or one of its dependencies reads
+/// the variable that `.cargo/config.toml` sets.
+#[test]
+fn every_crate_is_rebuilt_for_another_workspace() {
+    let reads_variable = |name: &str| {
+        let folder = root().join(PACKAGES[name].folder());
+        let files = starter::collect(&folder, folder.join("src").is_dir().then_some("src")).unwrap();
+        files.values().any(|bytes| String::from_utf8_lossy(bytes).contains("option_env!(\"RAFTLAB_WORKSPACE\")"))
+    };
+    let readers = BTreeSet::from_iter(PACKAGES.keys().map(String::as_str).filter(|name| reads_variable(name)));
+    assert!(project_file("tests/build/source_list.rs").contains("RAFTLAB_WORKSPACE"), "the build scripts read it");
+    let is_covered =
+        |package: &Package| readers.contains(package.name.as_str()) || !readers.is_disjoint(&package.linked_members());
+    // The other packages are the build scripts, and tests whose dev-dependencies include labsim.
+    let has_code = |package: &&Package| root().join(package.folder()).join("src").is_dir();
+    let missed = PACKAGES.values().filter(has_code).filter(|package| !is_covered(package));
+    assert_eq!(Vec::from_iter(missed.map(|package| &package.name)), ["workspace-features"], "only it has no code");
 }

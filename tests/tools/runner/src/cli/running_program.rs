@@ -14,9 +14,17 @@ const ASIDE: &str = "watched";
 /// Renames the running executable if it is `lab`, along with cargo's other hard links to it.
 pub(super) fn move_aside() {
     let program = std::env::current_exe().unwrap_or_default();
-    if let Some(folder) = profile_folder(&program).filter(|_| is_lab(&program)) {
-        move_aside_below(folder);
+    if is_lab(&program) {
+        folders_with_links(&program, Path::new(env!("OUT_DIR"))).into_iter().for_each(move_aside_below);
     }
+}
+
+/// Returns the profile's folder in the target folder, and in `build.build-dir` if that is elsewhere. The linker writes to
+/// the latter, which contains the `script_output` of this crate's build script.
+fn folders_with_links<'a>(program: &'a Path, script_output: &'a Path) -> Vec<&'a Path> {
+    let Some(target) = profile_folder(program) else { return Vec::new() };
+    let build = profile_folder(script_output).filter(|build| *build != target);
+    [target].into_iter().chain(build).collect()
 }
 
 fn move_aside_below(folder: &Path) {
@@ -44,6 +52,18 @@ fn is_lab(path: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_separate_build_folder_is_searched_too() {
+        let folder = tempfile::tempdir().unwrap();
+        let [target, build] = ["target/debug", "cache/debug"].map(|name| folder.path().join(name));
+        for (profile, lock) in [(&target, ".cargo-lock"), (&build, ".cargo-build-lock")] {
+            fs::create_dir_all(profile).and_then(|()| fs::write(profile.join(lock), "")).unwrap();
+        }
+        let program = target.join("lab");
+        assert_eq!(folders_with_links(&program, &build.join("build/runner/01af/out")), [&target, &build]);
+        assert_eq!(folders_with_links(&program, &target.join("build/runner/01af/out")), [&target]);
+    }
 
     #[test]
     fn only_lab_is_renamed_in_any_layout() {
