@@ -30,45 +30,15 @@ pub fn main() {
     println!("cargo::metadata=SOURCES={}", all.join(SEPARATOR));
 }
 
-/// The text between two lists that a build script passes on.
-const SEPARATOR: &str = "\t\t";
-
-/// Returns the lists that the build scripts of this package's dependencies have passed on, by the folders of their packages.
-fn received_lists() -> SortedMap<String> {
-    let variables =
-        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let mut lists = SortedMap::new();
-    for (_, value) in variables.filter(|(name, _)| name.starts_with("DEP_RAFTLAB_") && name.ends_with("_SOURCES")) {
-        for list in value.split(SEPARATOR) {
-            // The folder is followed by a space and a time.
-            let head = list.split('\t').next().and_then(|head| head.rsplit_once(' '));
-            if let Some((folder, _)) = head {
-                insert(&mut lists, folder, list.to_owned());
-            }
-        }
-    }
-    lists
-}
-
 /// Returns the folders of all crates of the workspace that the library of `package` is built from.
 fn dependency_folders(root: &Path, package: &str) -> Vec<String> {
-    let table = |folder: &str, heading: &str| {
-        let manifest = fs::read_to_string(root.join(folder).join("Cargo.toml")).unwrap_or_default();
-        let lines = manifest.lines().map(str::trim).skip_while(|line| *line != heading).skip(1);
-        let entry = |line: &str| {
-            let name = line.split([' ', '.', '=']).next()?.to_owned();
-            let path = line.split_once("path = \"").and_then(|(_, rest)| rest.split('"').next());
-            Some((name, path.map(|path| joined(folder, path))))
-        };
-        Vec::from_iter(lines.take_while(|line| !line.starts_with('[')).filter_map(entry))
-    };
-    let shared = table("", "[workspace.dependencies]");
-    let shared_path = |name: &str| shared.iter().find(|(known, _)| known == name)?.1.clone();
+    let shared = dependencies(root, "");
     let mut found = Vec::new();
     let mut due = vec![package.to_owned()];
     while let Some(user) = due.pop() {
-        for (name, path) in table(&user, "[dependencies]") {
-            if let Some(Some(folder)) = path.or_else(|| shared_path(&name))
+        for (name, folder) in dependencies(root, &user) {
+            let inherited = || shared.iter().filter(|(known, _)| *known == name).find_map(|(_, folder)| folder.clone());
+            if let Some(folder) = folder.or_else(inherited)
                 && !found.contains(&folder)
             {
                 found.push(folder.clone());
@@ -79,14 +49,25 @@ fn dependency_folders(root: &Path, package: &str) -> Vec<String> {
     found
 }
 
-/// Joins a folder and a path from its manifest. Returns `None` if that path leaves the workspace.
-fn joined(folder: &str, path: &str) -> Option<String> {
-    let mut names = Vec::from_iter(folder.split('/').filter(|name| !name.is_empty()));
-    for name in path.split('/').filter(|name| !["", "."].contains(name)) {
-        match name {
-            ".." => _ = names.pop()?,
-            _ => names.push(name),
+/// Returns a pair for each line about a dependency in the manifest in `folder`: the name of the dependency, and its folder
+/// if the line has a path. Dependencies of tests and of build scripts are left out.
+fn dependencies(root: &Path, folder: &str) -> Vec<(String, Option<String>)> {
+    let manifest = fs::read_to_string(root.join(folder).join("Cargo.toml")).unwrap_or_default();
+    let mut found = Vec::new();
+    let mut table = "";
+    for line in manifest.lines().map(str::trim).filter(|line| !line.starts_with('#')) {
+        if let Some(heading) = line.strip_prefix('[') {
+            table = heading.split(']').next().unwrap_or_default();
+            continue;
+        }
+        // A dependency has the same dotted key, whether it has a line or a table.
+        let key = format!("{table}.{line}");
+        let Some((scope, entry)) = key.split_once("dependencies.") else { continue };
+        if !scope.ends_with('-') {
+            let name = entry.split([' ', '.', '=']).next().unwrap_or_default();
+            let path = literals_after(entry, "path").first().and_then(|path| joined(folder, path));
+            found.push((name.to_owned(), path));
         }
     }
-    Path::new(path).is_relative().then(|| names.join("/"))
+    found
 }

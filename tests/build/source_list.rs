@@ -9,6 +9,9 @@ use std::time::UNIX_EPOCH;
 /// `.cargo/config.toml`). Cargo then reruns the script when another workspace uses the same target folder.
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
+/// The text between two lists that a build script passes on.
+const SEPARATOR: &str = "\t\t";
+
 /// Pairs sorted by their unique keys. A `BTreeMap` would make each crate's build script much slower to compile.
 type SortedMap<T> = Vec<(String, T)>;
 
@@ -69,13 +72,76 @@ fn read_below(root: &Path, folder: &str, files: &mut SortedMap<Vec<u8>>) {
             match () {
                 () if name.starts_with('.') || path.ends_with("/src/bin") => {}
                 () if entry.path().is_dir() => folders.push(path),
-                () if name.ends_with(".rs") => read(root, &path, files),
+                () if name.ends_with(".rs") => read_source(root, &path, files),
                 () => others.push((name, path)),
             }
         }
     }
     others.retain(|(name, _)| files.iter().any(|(_, text)| String::from_utf8_lossy(text).contains(name)));
     others.iter().for_each(|(_, path)| read(root, path, files));
+}
+
+/// Reads a Rust file into `files`, with the files that it names in `#[path]` attributes and `include!` macros.
+///
+/// Handouts are left out, because only rustdoc reads them. So are the files that the framework names, mostly for its tests.
+fn read_source(root: &Path, path: &str, files: &mut SortedMap<Vec<u8>>) {
+    let Ok(bytes) = fs::read(root.join(path)) else { return };
+    let source = String::from_utf8_lossy(&bytes).into_owned();
+    insert(files, path, bytes);
+    if path.starts_with("tests/") {
+        return;
+    }
+    for keyword in ["path", "include!", "include_str!", "include_bytes!"] {
+        for name in literals_after(&source, keyword) {
+            let Some(named) = joined(path, &format!("../{name}")) else { continue };
+            if !name.ends_with(".md") && !files.iter().any(|(known, _)| *known == named) {
+                read_source(root, &named, files);
+            }
+        }
+    }
+}
+
+/// Returns the string literals that directly follow `keyword`, as in `include!("a.rs")` or `path = 'a'`.
+fn literals_after<'a>(text: &'a str, keyword: &str) -> Vec<&'a str> {
+    let mut literals = Vec::new();
+    for rest in text.split(keyword).skip(1) {
+        let rest = rest.trim_start_matches(|letter: char| letter.is_whitespace() || "=([{r#".contains(letter));
+        let Some(quote) = rest.chars().next().filter(|first| ['"', '\''].contains(first)) else { continue };
+        literals.extend(rest.split(quote).nth(1));
+    }
+    literals
+}
+
+/// Joins a folder and a relative path. Returns `None` if that path leaves the workspace.
+fn joined(folder: &str, path: &str) -> Option<String> {
+    let mut names = Vec::new();
+    for name in format!("{folder}/{path}").split('/') {
+        match name {
+            "" | "." => {}
+            ".." => _ = names.pop()?,
+            _ => names.push(name.to_owned()),
+        }
+    }
+    Path::new(path).is_relative().then(|| names.join("/"))
+}
+
+/// Returns the lists that the build scripts of this package's dependencies have passed on, by the folders of their packages.
+fn received_lists() -> SortedMap<String> {
+    let mut lists = SortedMap::new();
+    for (name, value) in std::env::vars_os() {
+        let name = name.to_string_lossy();
+        if !name.starts_with("DEP_RAFTLAB_") || !name.ends_with("_SOURCES") {
+            continue;
+        }
+        for list in value.to_string_lossy().split(SEPARATOR) {
+            // The folder is followed by a space and a time.
+            let head = list.split('\t').next().and_then(|head| head.rsplit_once(' '));
+            if let Some((folder, _)) = head {
+                insert(&mut lists, folder, list.to_owned());
+            }
+        }
+    }
+    lists
 }
 
 fn read(root: &Path, path: &str, files: &mut SortedMap<Vec<u8>>) {

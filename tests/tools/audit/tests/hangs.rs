@@ -113,3 +113,21 @@ fn runs_that_are_cut_short_count_toward_skipping_a_test() {
     assert_eq!(codes(&runs)[4], "not-tried", "{output}");
     assert_eq!(points(&output, "total"), "?/1");
 }
+
+#[test]
+fn skipped_runs_give_way_to_the_results_of_another_sweep() {
+    let cli = cli();
+    sweep(&cli, "calls_floods --seeds 6");
+    // Here, the other sweep finds that the runs would have passed.
+    let passing = cli.run("run innocent_last --seeds 1..6 --json").stdout.replace("innocent_last", "calls_floods");
+    cli.write("full.ndjson", &passing);
+    for files in ["1 full.ndjson", "full.ndjson 1"] {
+        let output = cli.run(&format!("report {files}"));
+        assert!(points(&output, "total") == "0.8/1" && !output.stderr.contains("conflicting"), "{output}");
+    }
+
+    // The runs that were cut short have passed, so the later ones were skipped without a reason.
+    let partial = cli.run("run innocent_last --seeds 1..5 --json").stdout.replace("innocent_last", "calls_floods");
+    cli.write("partial.ndjson", partial);
+    cli.run("report 1 partial.ndjson").prints(&["4/5"]).warns(&["1 planned runs are missing"]);
+}

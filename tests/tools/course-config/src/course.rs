@@ -274,6 +274,18 @@ impl Course {
         self.parts.iter().find(|part| part.name == name)
     }
 
+    /// Returns the names of the parts that the named part builds on, directly or not.
+    pub fn needed_by(&self, name: &str) -> Vec<String> {
+        // A part needs only parts that are listed before it, so one backward pass finds them all.
+        let mut needed = Vec::new();
+        for part in self.parts.iter().rev() {
+            if part.name == name || needed.contains(&part.name) {
+                needed.extend(part.needs.iter().cloned());
+            }
+        }
+        needed
+    }
+
     /// Returns the lab that contains the named part.
     pub fn lab_of(&self, part: &str) -> Option<&Lab> {
         self.labs.iter().find(|lab| lab.part(part).is_some())

@@ -26,7 +26,7 @@ pub struct Memory {
 pub(crate) struct PartMemory {
     /// The digest of the sources with which the part last passed a graded run. It is `None` unless the part is done.
     pub(crate) graded: Option<String>,
-    /// The digest of the sources with which the part last passed a sample of its runs.
+    /// The digest of the sources and the evidence with which the part last passed a sample of its runs.
     pub(crate) sampled: Option<String>,
     pub(crate) has_warnings: bool,
     pub(crate) grade: Option<Grade>,

@@ -34,15 +34,21 @@ pub struct Standing {
 impl Standing {
     /// True if a part is finished only because the student has skipped a violation.
     pub(crate) fn has_skipped_violations(&self) -> bool {
-        self.parts.iter().any(|(_, state)| *state == PartState::PassedOver)
+        self.has(PartState::PassedOver)
+    }
+
+    pub(crate) fn has(&self, state: PartState) -> bool {
+        self.parts.iter().any(|(_, own)| *own == state)
     }
 }
 
 /// A student's progress on one part.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum PartState {
-    /// The part has passed a graded run.
+    /// The part has passed a graded run with its present sources.
     Done,
+    /// The part has passed a graded run, and has changed since. Only a sample of its runs is checked.
+    Rechecked,
     /// The part has passed a graded run, except for the violations that the student has skipped.
     PassedOver,
     /// The student is working on this part.

@@ -56,7 +56,7 @@ impl Hint {
 }
 
 impl Next {
-    /// Runs one round. Returns exit code 0 if all parts are done, and the failed run's exit code otherwise.
+    /// Runs one round. Returns exit code 0 if all parts are done or rechecked, and the failed run's exit code otherwise.
     ///
     /// # Errors
     ///

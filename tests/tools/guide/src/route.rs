@@ -7,8 +7,9 @@
 //! 2. It runs the current part's steps, followed by its tests, and reports the first failure.
 //! 3. It runs the tests of the finished parts with one seed each. If a test fails, that failure is shown instead.
 //!
-//! A finished part is rerun only if one of the crates that it uses has changed, and it has no points until it is graded
-//! again. A round leaves that to `lab run`, whose result it then takes over.
+//! A finished part is rerun only if one of the crates that it uses has changed, or if there is new evidence against it.
+//! After a change, it is only *rechecked*, and has no points until it is graded again. A round leaves that to `lab run`,
+//! whose result it then takes over.
 //!
 //! A violation that the student has chosen to skip does not stop a round. It remains listed as unfixed until it no
 //! longer occurs in a full run of the part's steps or graded tests, whichever it was skipped in. Such a part is therefore
@@ -32,6 +33,15 @@ pub struct Stage {
     pub is_bonus: bool,
     /// A digest of the sources, seeds, points and strictness that can affect the part's grade.
     pub digest: String,
+    /// A digest of the part's saved runs, and of the failures that other commands have seen with the same sources.
+    pub evidence: String,
+}
+
+impl Stage {
+    /// Returns a digest of everything that a brief check of the part depends on.
+    fn checked(&self) -> Option<String> {
+        Some(format!("{}{}", self.digest, self.evidence))
+    }
 }
 
 /// How many seeds of each test are run.
@@ -72,7 +82,7 @@ pub trait Examiner {
     /// Returns the first run that fails.
     fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Self::Run>>;
 
-    /// Runs the part's tests, beginning with the test and seed `first`.
+    /// Runs the part's tests, beginning with the test and seed `first`. Also repeats the runs of [`Stage::evidence`].
     ///
     /// # Errors
     ///
@@ -84,8 +94,7 @@ pub trait Examiner {
         first: Option<(String, u64)>,
     ) -> Result<Grade, Failed<Self::Run>>;
 
-    /// Returns the skipped violations that have occurred since the last call, each with the first run in which it
-    /// occurred.
+    /// Returns the skipped violations that have occurred since the last call, each with the run in which it occurred.
     fn take_skipped_violations(&mut self) -> Vec<SkippedViolation>;
 
     /// Announces that the current part in `parts` is about to be graded, which may take minutes.
@@ -139,7 +148,7 @@ impl<E: Examiner> Walk<'_, E> {
             if self.is_left_out(at) {
                 self.skipped.push(at);
             } else if known.graded.is_some() || self.is_before_chosen(at) {
-                if known.sampled.as_ref() != Some(&stage.digest) {
+                if known.sampled != stage.checked() {
                     // A skipped violation in a step counts as fixed only if the step passes with every seed.
                     let has_skipped_step = known.skipped.iter().any(|entry| entry.scope == Scope::Steps);
                     self.run_steps(at, if has_skipped_step { Depth::Graded } else { Depth::Sample })?;
@@ -178,13 +187,13 @@ impl<E: Examiner> Walk<'_, E> {
         (at + 1..self.stages.len()).find(|later| is_independent(&self.stages[*later]))
     }
 
-    /// Reruns the tests of the finished parts, unless they have already passed with the same sources. A part with a
-    /// skipped violation in its tests is checked at `depth_if_skipped`.
+    /// Reruns the tests of the finished parts, unless they have already passed with the same sources and evidence. A
+    /// part with a skipped violation in its tests is checked at `depth_if_skipped`.
     fn check_again(&mut self, depth_if_skipped: Depth) -> Result<(), Stop<E::Run>> {
         for at in self.passed.clone() {
             let stage = &self.stages[at];
             let known = self.memory.of(&stage.name);
-            if known.graded.as_ref() == Some(&stage.digest) {
+            if known.graded.as_ref() == Some(&stage.digest) && known.sampled == stage.checked() {
                 continue;
             }
             let depth = if self.is_before_chosen(at) && known.graded.is_none() {
@@ -196,7 +205,7 @@ impl<E: Examiner> Walk<'_, E> {
             } else {
                 Depth::Sample
             };
-            if depth == Depth::Graded || known.sampled.as_ref() != Some(&stage.digest) {
+            if depth == Depth::Graded || known.sampled != stage.checked() {
                 self.run_tests(at, depth)?;
             }
         }
@@ -217,11 +226,16 @@ impl<E: Examiner> Walk<'_, E> {
     /// the violations in that scope that no longer occurred are removed.
     fn update_list(&mut self, stage: &Stage, scope: Scope, has_run_all: bool) {
         let met = self.examiner.take_skipped_violations();
-        if has_run_all && !self.memory.skipped_violations(&stage.name).is_empty() {
-            self.memory.change(&stage.name, |part| {
-                part.skipped.retain(|entry| entry.scope != scope);
-                part.skipped.extend(met.into_iter().filter(|entry| entry.scope == scope));
-            });
+        let known = self.memory.skipped_violations(&stage.name);
+        let mut list = known.clone();
+        list.retain(|entry| !has_run_all || entry.scope != scope);
+        for entry in met {
+            if !list.iter().any(|listed| listed.code == entry.code && listed.scope == entry.scope) {
+                list.push(entry);
+            }
+        }
+        if list != known {
+            self.memory.change(&stage.name, |part| part.skipped = list);
         }
     }
 
@@ -235,9 +249,9 @@ impl<E: Examiner> Walk<'_, E> {
         self.update_list(stage, Scope::Tests, result.is_ok() && depth == Depth::Graded);
         self.memory.change(&stage.name, |part| match &result {
             Ok(grade) => {
-                part.sampled = Some(stage.digest.clone());
+                part.sampled = stage.checked();
                 if depth == Depth::Graded {
-                    (part.graded, part.failed) = (part.sampled.clone(), None);
+                    (part.graded, part.failed) = (Some(stage.digest.clone()), None);
                     (part.has_warnings, part.grade) = (!grade.warnings.is_empty(), Some(grade.clone()));
                 }
             }
@@ -265,7 +279,8 @@ impl<E: Examiner> Walk<'_, E> {
             _ if stage.is_bonus && (at > current || self.skipped.contains(&at)) => PartState::Bonus,
             _ if at > current => PartState::Ahead,
             Some(_) if !self.memory.skipped_violations(&stage.name).is_empty() => PartState::PassedOver,
-            Some(_) => PartState::Done,
+            Some(graded) if graded == stage.digest => PartState::Done,
+            Some(_) => PartState::Rechecked,
             None => PartState::Skipped,
         };
         self.stages.iter().enumerate().map(state).collect()
@@ -278,7 +293,8 @@ impl<E: Examiner> Walk<'_, E> {
     fn notes(&self, states: &[PartState], stop: Option<&Stop<E::Run>>, alternative: Option<usize>) -> Vec<String> {
         let (name, title) = (|at: usize| &*self.stages[at].name, |at: usize| self.stages[at].name.to_uppercase());
         let with = |state| (0..states.len()).filter(move |at| states[*at] == state);
-        let graded = || (0..states.len()).filter(|at| matches!(states[*at], PartState::Done | PartState::PassedOver));
+        let is_finished = |state| matches!(state, PartState::Done | PartState::Rechecked | PartState::PassedOver);
+        let graded = || (0..states.len()).filter(|at| is_finished(states[*at]));
         let finished = graded().next_back().filter(|_| stop.is_none_or(|stop| !stop.was_done));
         let mut notes = finished.map_or(Vec::new(), |at| self.grade_notes(&self.stages[at]));
         if stop.is_none() || !notes.is_empty() {
@@ -286,7 +302,7 @@ impl<E: Examiner> Walk<'_, E> {
         }
         if let Some(&Stop { at, was_done, .. }) = stop {
             notes.extend(match (self.chosen.filter(|chosen| at < *chosen), alternative) {
-                _ if was_done => Some(format!("{} passed earlier, but a later change broke it.", title(at))),
+                _ if was_done => Some(format!("{} passed earlier, but this run fails.", title(at))),
                 (Some(chosen), _) => Some(format!("{} depends on {}, which is failing.", title(chosen), title(at))),
                 (None, Some(later)) => Some(format!(
                     "To skip {}, do the first task in {}, or run `cargo lab watch {}`.",
@@ -316,7 +332,7 @@ impl<E: Examiner> Walk<'_, E> {
         let words = names.join(" ");
         (!names.is_empty()).then(|| {
             format!(
-                "The code of {titles} has changed since it was graded, so only a few seeds are checked. \
+                "The last grading of {titles} used other code or settings, so only a few seeds are checked. \
                  For points, run `cargo lab run {words}`."
             )
         })

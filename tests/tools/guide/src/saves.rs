@@ -7,10 +7,14 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
-use course_config::{COURSE_FILE, Course};
+use course_config::{COURSE_FILE, Course, layout};
+use plumbing::cargo::Program;
+use plumbing::compiler_inputs;
 use walkdir::{DirEntry, WalkDir};
+
+use crate::round::built_folder;
 
 /// The minimum time between two scans of the files.
 const INTERVAL: Duration = Duration::from_millis(100);
@@ -26,10 +30,19 @@ pub(crate) struct Saves {
     /// The contents at the most recent scan.
     latest: Contents,
     due: Instant,
+    root: PathBuf,
+    /// The executable of the tests, whose other inputs are watched too.
+    program: PathBuf,
+    /// When cargo last listed those inputs.
+    listed: Option<SystemTime>,
 }
 
 impl Saves {
     pub(crate) fn new(root: &Path) -> Self {
+        Self::of(root, Program::LAB.executable_in(&built_folder()))
+    }
+
+    fn of(root: &Path, program: PathBuf) -> Self {
         // Errors in the course configuration are ignored here, because the round reports them.
         let parts = Course::read(root).unwrap_or_default().parts;
         let of_parts =
@@ -38,7 +51,15 @@ impl Saves {
         watched.sort();
         watched.dedup();
         let latest = read(&watched);
-        Self { watched, reported: latest.clone(), latest, due: Instant::now() }
+        Self {
+            watched,
+            reported: latest.clone(),
+            latest,
+            due: Instant::now(),
+            root: root.to_owned(),
+            program,
+            listed: None,
+        }
     }
 
     /// Returns true once for each save. Does not read the files until the next scan is due.
@@ -55,6 +76,7 @@ impl Saves {
 
     /// Scans the files. A change counts only once two scans agree, as editors may truncate or move a file to save it.
     fn look(&mut self) -> bool {
+        self.add_compiler_inputs();
         let before = std::mem::replace(&mut self.latest, read(&self.watched));
         let is_saved = before == self.latest && before != self.reported;
         if is_saved {
@@ -62,16 +84,32 @@ impl Saves {
         }
         is_saved
     }
+
+    /// After a build, begins to watch the student's other files that the compiler has read, such as a helper crate.
+    fn add_compiler_inputs(&mut self) {
+        let listed = compiler_inputs::dep_info_of(&self.program).metadata().and_then(|file| file.modified()).ok();
+        if std::mem::replace(&mut self.listed, listed) == listed {
+            return;
+        }
+        let inputs = compiler_inputs::of(&self.program, &self.root).into_iter();
+        let is_provided = |path: &PathBuf| layout::is_given(&path.to_string_lossy());
+        let mut new = Vec::from_iter(inputs.filter(|path| !is_provided(path)).map(|path| self.root.join(path)));
+        new.retain(|path| !self.latest.contains_key(path) && !self.watched.contains(path));
+        let contents = read(&new);
+        self.reported.extend(contents.clone());
+        self.latest.extend(contents);
+        self.watched.extend(new);
+    }
 }
 
-/// Reads the Rust and TOML files at or below `paths`, skipping hidden files such as editors' lock files.
+/// Reads the files in `paths`, and the Rust and TOML files below its folders. Skips hidden files such as editors' lock files.
 fn read(paths: &[PathBuf]) -> Contents {
     let is_visible = |entry: &DirEntry| !entry.file_name().as_encoded_bytes().starts_with(b".");
     let entries =
         paths.iter().flat_map(|path| WalkDir::new(path).follow_links(true).into_iter().filter_entry(is_visible));
-    let paths = entries.flatten().map(DirEntry::into_path);
+    let is_source = |path: &Path| path.extension().is_some_and(|extension| extension == "rs" || extension == "toml");
     let sources =
-        paths.filter(|path| path.extension().is_some_and(|extension| extension == "rs" || extension == "toml"));
+        entries.flatten().filter(|entry| entry.depth() == 0 || is_source(entry.path())).map(DirEntry::into_path);
     sources.filter_map(|path| fs::read(&path).ok().map(|bytes| (path, bytes))).collect()
 }
 
@@ -84,7 +122,7 @@ mod tests {
         let file = root.path().join("raft/src/election/mod.rs");
         fs::create_dir_all(file.parent().unwrap()).unwrap();
         fs::write(&file, "old").unwrap();
-        let saves = Saves::new(root.path());
+        let saves = Saves::of(root.path(), root.path().join("lab"));
         (root, file, saves)
     }
 
@@ -102,6 +140,17 @@ mod tests {
         fs::write(root.path().join("raft/Cargo.toml"), "").unwrap();
         assert_eq!(count(&mut saves), 1);
         fs::remove_file(&file).unwrap();
+        assert_eq!(count(&mut saves), 1);
+    }
+
+    #[test]
+    fn a_file_outside_src_is_watched_once_the_compiler_has_read_it() {
+        let (root, _, mut saves) = workspace();
+        let included = root.path().join("raft/flags.in");
+        fs::write(&included, "old").unwrap();
+        fs::write(root.path().join("lab.d"), "lab: raft/src/../flags.in\n").unwrap();
+        assert_eq!(count(&mut saves), 0, "a build is no save");
+        fs::write(&included, "new").unwrap();
         assert_eq!(count(&mut saves), 1);
     }
 

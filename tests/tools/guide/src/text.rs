@@ -14,6 +14,7 @@ use crate::stub::Stub;
 pub(crate) const NOT_SKIPPABLE: &str = "You can only skip a bug in your view, or a safety violation without harm.";
 const GRADING: &str = "Grading this part. No failures so far.";
 const ONLY_SKIPPED: &str = "Only the violations you skipped remain. Run `cargo lab run` to see the penalty.";
+const RECHECKED: &str = "No failures in the recheck. Run `cargo lab run` to see your score.";
 const DONE: &str = "Done. Run `cargo lab run` to see your score.";
 
 /// Returns the header: the state of each part, the failing test and its situation, and any notes for the student.
@@ -23,6 +24,9 @@ pub(crate) fn header(standing: &Standing, width: usize) -> Vec<String> {
         Some(obstacle) => styled(&Style::new().bold(), prose(&obstacle.headline, width)),
         None if standing.has_skipped_violations() && !standing.is_grading => {
             styled(&Style::new().yellow().bold(), prose(ONLY_SKIPPED, width))
+        }
+        None if standing.has(PartState::Rechecked) && !standing.is_grading => {
+            styled(&Style::new().green().bold(), prose(RECHECKED, width))
         }
         None => styled(&Style::new().green().bold(), prose(if standing.is_grading { GRADING } else { DONE }, width)),
     });
@@ -43,6 +47,7 @@ fn parts(standing: &Standing, width: usize) -> Vec<String> {
     for (name, state) in &standing.parts {
         let (word, style) = match state {
             PartState::Done => ("done", Style::new().green()),
+            PartState::Rechecked => ("rechecked", Style::new().green()),
             PartState::PassedOver => ("needs fixes", Style::new().yellow()),
             PartState::Current => (&*bar, Style::new().bold()),
             PartState::Skipped => ("ungraded", Style::new().dim()),

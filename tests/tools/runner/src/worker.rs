@@ -20,7 +20,7 @@ use grading::suites::Registry;
 use labsim::record::Record;
 
 use crate::report::{explanation, store_page};
-use crate::run::paths::{page_name_of_report, page_name_of_run};
+use crate::run::paths::page_name_of_run;
 use crate::run::pool::protocol::{Task, WorkerReply, WorkerRequest, send};
 use crate::run::print_check::PrintCheck;
 use crate::run::printed_lines::with_printed_lines;
@@ -118,8 +118,7 @@ fn with_page(job: Job, task: &Task, statement: Option<&Statement>) -> Report {
         _ => once::record(job, None),
     };
     locate_change(&mut report, &record, statement);
-    let name = if matches!(task, Task::Examine(_)) { page_name_of_run } else { page_name_of_report };
-    Report { page: store_page(&name(job, task.saved()), &report, &record), ..report }
+    Report { page: store_page(&page_name_of_run(job, task.saved()), &report, &record), ..report }
 }
 
 /// Adds the field change that the report is about. If an earlier run found the `statement` responsible, marks it too.

@@ -1,5 +1,6 @@
 //! Tests that a round of `watch` or `next` reuses an earlier `lab run` only if that was the same grading.
 
+use std::io::Write;
 use std::process::Stdio;
 
 use course::cli_testing::Cli;
@@ -7,7 +8,7 @@ use course_config::COURSE_FILE;
 
 use super::lab_command::{solution, stdout};
 
-const COURSE: &str = r#"
+pub(super) const COURSE: &str = r#"
 version = 1
 seeds = { default = 2 }
 [[part]]
@@ -19,9 +20,13 @@ tests = { reelection_2a = 7 }
 "#;
 const RUNS_TESTS: &str = "Running the tests for 2A";
 
-/// Runs one round, and returns its messages.
 fn round(lab: &Cli) -> String {
-    let mut child = lab.command("round").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    messages_of(lab, "round")
+}
+
+/// Runs the round that `arguments` start, and returns its messages.
+pub(super) fn messages_of(lab: &Cli, arguments: &str) -> String {
+    let mut child = lab.command(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let _input = child.stdin.take(); // A round ends when its input is closed.
     stdout(&child.wait_with_output().unwrap())
 }
@@ -62,17 +67,20 @@ fn a_finished_part_has_no_points_under_other_seeds_until_it_is_graded_again() {
     assert!(messages.contains("7.0/7") && !messages.contains(RUNS_TESTS), "{messages}");
 }
 
+/// The build scripts cannot list every file, such as one whose path a macro builds, but cargo names all of them.
 #[test]
-fn a_failure_of_a_sweep_is_repeated_although_a_brief_check_would_miss_it() {
-    let lab = after("run 2a");
-    round(&lab);
-    lab.write(COURSE_FILE, COURSE.replace("default = 2", "default = 3"));
-    lab.run("run 2a").exits(0);
-    let sweep = lab.read("target/lab/2.ndjson");
-    let failed = sweep.replace(r#""seed":"2","verdict":"pass""#, r#""seed":"2","verdict":"fail""#);
-    assert_ne!(failed, sweep);
-    lab.write("target/lab/2.ndjson", failed);
-    // The reference passes that seed, so the round then grades the part.
+#[ignore = "copies a large executable"]
+fn a_grading_is_not_reused_after_a_change_to_a_file_that_only_cargo_lists() {
+    let mut lab = solution();
+    lab.write(COURSE_FILE, COURSE);
+    let program = lab.folder.join("lab");
+    std::fs::copy(&lab.program, &program).unwrap();
+    lab.program = program;
+    lab.write("lab.d", format!("{}: {}/raft/src/../unlisted.rs\n", lab.program.display(), super::root().display()));
+    assert!(round(&lab).contains("7.0/7") && round(&lab).contains("7.0/7"));
+
+    // Such a change shows only in the executable.
+    std::fs::File::options().append(true).open(&lab.program).unwrap().write_all(b"rebuilt").unwrap();
     let messages = round(&lab);
-    assert!(messages.contains(RUNS_TESTS) && messages.contains("7.0/7"), "{messages}");
+    assert!(messages.contains("Rechecked") && !messages.contains("/7"), "{messages}");
 }

@@ -211,3 +211,38 @@ fn the_limit_on_calls_follows_the_number_of_clients() {
     let run = lab.run("run busy.scenario --seed 0 --json").exits(0).json().swap_remove(0);
     assert!(run["rpcs"].as_u64() > Some(80_000), "{run}");
 }
+
+#[test]
+#[ignore = "takes more than a second"]
+fn a_run_fails_if_the_time_limit_keeps_it_from_an_expectation() {
+    let lab = solution();
+    let late = "wait for a leader as A\nwait 30s\nwait 30s\n";
+    for (text, line) in [
+        (format!("{late}cut to A\nexpect a leader\n"), 5),
+        (format!("when a server accepts a command: expect a leader\n{late}give A a command\n"), 1),
+        ("wait 30s\nwait 24990ms\ndepose the leader, expect a leader\n".to_owned(), 3),
+    ] {
+        lab.write("long.scenario", text);
+        let message = format!("the `expect` on line {line} was not checked");
+        lab.run("run long.scenario --seed 0").exits(17).prints(&["error[scenario-too-long]", &message]);
+    }
+    lab.write("long.scenario", format!("expect a leader\n{late}cut to A\n"));
+    lab.run("run long.scenario --seed 0").exits(0).prints(&["line 5: skipped"]);
+}
+
+#[test]
+#[ignore = "takes more than a second"]
+fn the_reports_of_two_runs_of_one_test_have_their_own_pages_and_files() {
+    let lab = lab();
+    lab.write("my.scenario", FAILING);
+    let mut paths = Vec::new();
+    for arguments in ["--seed 1", "--seed 2", "--seed 2 --strict", "--seed 2 --no-shrink"] {
+        let report = lab.run(&format!("run my.scenario {arguments}")).stdout;
+        let named = report.lines().filter(|line| line.contains("= page: ") || line.contains("= again: "));
+        for path in named.flat_map(str::split_whitespace).filter(|word| word.starts_with("target/")) {
+            assert!(!paths.contains(&path.to_owned()), "{path} belongs to an earlier report:\n{report}");
+            paths.push(path.to_owned());
+        }
+    }
+    assert_eq!(paths.len(), 7, "{paths:?}");
+}

@@ -31,7 +31,8 @@ fn a_warning_passes_and_its_command_gives_a_report_that_repeats() {
 
     let strict = cli.run(last_command(&warned)).exits(13).prints(&["error[wait-under-lock]", "= story: "]).stdout;
     cli.run(last_command(&strict)).exits(13).prints(&["error[wait-under-lock]"]);
-    let page = std::fs::read_to_string(root().join(format!("target/lab/{WARNED}.html"))).unwrap();
+    let path = strict.lines().find_map(|line| line.split_once("= page: ")).expect("the report has a page").1;
+    let page = std::fs::read_to_string(root().join(path)).unwrap();
     assert!(page.contains("\"excerpts\":[") && page.contains("Duration::from_millis(1));"));
     cli.run(&format!("run {WARNED} --seed 0 --strict=heartbeat-late")).exits(0).prints(&["warning[wait-under-lock]"]);
 }

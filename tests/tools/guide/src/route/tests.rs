@@ -23,6 +23,8 @@ struct Student {
     with_skips: &'static str,
     /// The parts that `lab run` has graded with the current sources.
     swept: &'static str,
+    /// The parts that another command has seen fail.
+    refuted: &'static str,
     met: Vec<SkippedViolation>,
     /// The crate that each save so far has changed.
     saves: Vec<&'static str>,
@@ -41,7 +43,8 @@ impl Student {
             let uses = |saved: &&&str| **saved == own || **saved == "raft" && !needs.is_empty() && own != "single";
             let needs = needs.split_whitespace().map(str::to_owned).collect();
             let digest = self.saves.iter().filter(uses).count().to_string();
-            Stage { name: name.to_owned(), page: format!("{name}.md"), needs, is_bonus: name == "2e", digest }
+            let evidence = self.refuted.matches(name).collect();
+            Stage { name: name.to_owned(), page: format!("{name}.md"), needs, is_bonus: name == "2e", digest, evidence }
         });
         let mut memory = self.memory.take().unwrap_or_default();
         follow(&stages, chosen, &mut memory, self);
@@ -182,7 +185,7 @@ fn a_regression_leads_back_to_its_part() {
     assert_eq!(student.round("raft", None), "steps 2a Sample, RED 2a");
     student.failing = "tests 2a Sample";
     assert!(student.round("raft", None).ends_with("RED 3a, tests 2a Sample, RED 2a"));
-    assert_eq!(student.notes, "2A passed earlier, but a later change broke it.");
+    assert_eq!(student.notes, "2A passed earlier, but this run fails.");
     student.failing = "";
     assert!(student.round("raft", None).starts_with("steps 2a Graded, seed 17, tests 2a Graded, steps 2b Sample"));
 }
@@ -192,7 +195,7 @@ fn finishing_a_part_checks_the_earlier_ones_briefly() {
     let mut student = after("2a");
     student.written = "2a 2b";
     assert!(student.round("raft", None).ends_with("tests 2b Graded, tests 2a Sample, steps 3a Graded, RED 3a"));
-    let brief = "The code of 2A has changed since it was graded, so only a few seeds are checked. \
+    let brief = "The last grading of 2A used other code or settings, so only a few seeds are checked. \
         For points, run `cargo lab run 2a`.";
     assert_eq!(student.notes, format!("2B is done: 9/10 points. {brief}"));
 }
@@ -204,9 +207,24 @@ fn after_the_last_part_a_save_gives_no_points_until_a_sweep_has_graded_it() {
     assert!(student.notes.contains("run `cargo lab run 2a 2b 3a`") && !student.notes.contains("9/10"));
     assert_eq!(student.round("", None), "ALL DONE");
 
+    assert_eq!(student.states[2..4], [PartState::Rechecked; 2]);
+
     student.swept = "2a 3a";
     assert_eq!(student.round("", None), "tests 2a Graded, tests 3a Graded, ALL DONE");
-    assert!(student.notes.starts_with("3A is done: 9/10 points. The code of 2B") && student.notes.contains("run 2b`"));
+    assert!(
+        student.notes.starts_with("3A is done: 9/10 points. The last grading of 2B")
+            && student.notes.contains("run 2b`")
+    );
+}
+
+#[test]
+fn new_evidence_against_a_finished_part_is_checked_once() {
+    let mut student = after("2a 2b 3a");
+    student.refuted = "2b";
+    assert_eq!(student.round("", None), "steps 2b Sample, tests 2b Sample, ALL DONE");
+    assert_eq!((&*student.round("", None), student.states[3]), ("ALL DONE", PartState::Done));
+    (student.refuted, student.failing) = ("2a 2b", "tests 2a Sample");
+    assert!(student.round("", None).ends_with("RED 2a"));
 }
 
 #[test]
@@ -225,7 +243,7 @@ fn a_skipped_violation_stays_listed_until_no_run_has_it() {
     // The steps immediately run with all seeds. The tests are only sampled, which does not prove a fix.
     student.with_skips = "";
     assert!(student.round("raft", None).starts_with("steps 2a Graded, steps 2b Sample"));
-    assert_eq!(student.states[2..4], [PartState::Done, PartState::PassedOver]);
+    assert_eq!(student.states[2..4], [PartState::Rechecked, PartState::PassedOver]);
     assert_eq!(student.memory.as_ref().unwrap().skipped_violations("2b"), [entry(Scope::Tests)]);
     student.written = "2a 2b 3a";
     assert!(student.round("kvraft", None).ends_with("ALL DONE"));

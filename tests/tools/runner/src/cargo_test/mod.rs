@@ -41,7 +41,7 @@ use crate::report::{self, Style};
 use crate::run::own_test::{FIND, OwnTest};
 use crate::run::pool::AS_WORKER;
 use crate::run::sources::{self, Difference};
-use crate::run::{Hangs, SeedRange, variable};
+use crate::run::{Hangs, SeedRange, known_failures, variable};
 use crate::worker;
 
 /// The seeds with which `cargo test` runs each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
@@ -119,6 +119,9 @@ fn run_test(test: &'static LabTest) {
     let mut execution = Execution::start(test, options::may_cut_short().then(|| HANGS.clone()));
     let Some(report) = execution.first_failure().unwrap_or_else(|error| panic!("{error}")) else { return };
     latest_failure::record(&report);
+    if is_of_course(test) {
+        known_failures::add(&report);
+    }
 
     let failed = FailedTest::new(report, execution.is_in_process());
     if failed.is_in_process && failed.report.run.process.must_exit() {

@@ -11,7 +11,9 @@ use super::{exit_code, print, progress_bar};
 use crate::debug::latest_failure;
 use crate::report::{Style, harm_line, harm_report};
 use crate::run::sources::quoted_path;
-use crate::run::{HarmSearch, HarmSearcher, Job, Pool, Report, Saved, SeedRange, Setting, TestCase, interrupted};
+use crate::run::{
+    HarmSearch, HarmSearcher, Job, Pool, Report, Saved, SeedRange, Setting, TestCase, interrupted, known_failures,
+};
 use crate::worker;
 
 /// The runs in which `lab run --harm` looks for a first violation.
@@ -65,6 +67,10 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
     let other_failure = search.other_failure.clone().map(Report::from);
     let reported = cause.as_ref().or(search.harmful.as_ref()).or(other_failure.as_ref());
     reported.into_iter().for_each(latest_failure::record);
+    match (named, search.violating.zip(search.violation.as_ref())) {
+        (NamedRuns::Tests(..), Some((job, violation))) => known_failures::add_seed(job, violation.definition().name()),
+        _ => reported.into_iter().for_each(known_failures::add),
+    }
     let arguments = match named {
         NamedRuns::File(_, saved) => quoted_path(&saved.path),
         NamedRuns::Tests(..) => search.violating.map(|job| job.to_string()).unwrap_or_default(),

@@ -12,7 +12,7 @@ use super::sweep_record::{self, RunSet, SweepFile, SweepResults, SweepStore};
 use super::{exit_code, print, processors};
 use crate::report::{Card, Style, sweep_summary};
 use crate::run::sources::quoted_path;
-use crate::run::{Setting, note_signals};
+use crate::run::{Job, Setting, known_failures, note_signals};
 use grading::suites::{Registry, check_course};
 
 /// Combine the saved results of several `cargo lab run` commands into one report card.
@@ -88,6 +88,11 @@ impl ReportCommand {
         }
         gaps.iter().for_each(|gap| eprintln!("note: {gap}"));
         let file = first.map(|(_, file)| file).unwrap_or_default();
+        if file.sources.as_deref() == Some(&digest(registry)) {
+            for ((test, code), seed) in &results.first_failures {
+                registry.find(test).inspect(|test| known_failures::add_seed(Job::new(test, *seed), code));
+            }
+        }
         let files = Vec::from_iter(self.files.iter().map(|file| quoted_path(file))).join(" ");
         results.card.settled_by = Some(format!("cargo lab report {files} --search-harm"));
         let are_shards_whole = shards.check();

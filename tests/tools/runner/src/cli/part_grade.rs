@@ -38,18 +38,9 @@ impl Tally {
     }
 }
 
-/// What an earlier `lab run` has found out about a part.
-#[derive(Clone)]
-pub(super) enum Earlier {
-    /// Every run has passed.
-    Passed(Grade),
-    /// This test has failed with this seed.
-    Failed(String, u64),
-}
-
-/// Returns the result of the part that has these `tests`, if an earlier `lab run` of the same sources and strictness, with
-/// the seeds that grading uses, has either found a failure or finished within the usual limits.
-pub(super) fn of_earlier_sweep(tests: &[&LabTest], strictness: Strictness, registry: &Registry) -> Option<Earlier> {
+/// Returns the result of the part that has these `tests`, if an earlier `lab run` of the same sources and strictness has
+/// passed the seeds that grading uses, within the usual limits.
+pub(super) fn of_earlier_sweep(tests: &[&LabTest], strictness: Strictness, registry: &Registry) -> Option<Grade> {
     tests.first()?;
     let mut wanted = RunSet::default();
     for test in tests {
@@ -58,14 +49,11 @@ pub(super) fn of_earlier_sweep(tests: &[&LabTest], strictness: Strictness, regis
     let sources = digest(registry);
     let mut gradings = SweepStore::here().ok()?.results_of(&wanted, &sources, strictness);
     gradings.find_map(|runs| {
-        if let Some(failed) = runs.iter().find(|run| run.verdict == Verdict::Fail) {
-            return Some(Earlier::Failed(failed.test.clone(), failed.seed));
-        }
         let mut tally = Tally::default();
         runs.iter().for_each(|run| tally.count(run));
         let have_passed = runs.iter().all(|run| run.verdict == Verdict::Pass && !run.unlimited);
         let is_complete = have_passed && runs.len() as u64 == wanted.len();
-        is_complete.then(|| Earlier::Passed(tally.grade(registry)))
+        is_complete.then(|| tally.grade(registry))
     })
 }
 

@@ -3,6 +3,8 @@
 //! `guide::route` chooses the tests. This module runs them and reports the results using the messages defined in
 //! `guide::message`.
 
+mod earlier_failures;
+
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -18,19 +20,18 @@ use grading::student::digest_of;
 use grading::suites::{LabTest, Registry, check_course, points_digest};
 use grading::watch::Strictness;
 use guide::memory::{Grade, Memory, SkippedViolation};
-use guide::message::{Message, Obstacle, PartState, RunName, Standing};
+use guide::message::{Message, Obstacle, PartState, Standing};
 use guide::route::{self, Depth, Examiner, Failed, Stage};
 
+use self::earlier_failures::EarlierFailures;
 use super::obstacle::{obstacle, reached_stub};
-use super::part_grade::{self, Earlier, Tally};
+use super::part_grade::{self, Tally};
 use super::skipping::{self, Answer};
 use super::{USAGE, print, processors, workspace};
 use crate::debug::latest_failure;
 use crate::report::{self, Style};
 use crate::run::paths::lab_folder;
-use crate::run::{
-    FailFast, Job, Jobs, Pool, Report, Run, Saved, SeedRange, Setting, TestCase, VariationBudget, sources, strictness,
-};
+use crate::run::{FailFast, Job, Jobs, Pool, Report, Run, Saved, SeedRange, Setting, TestCase, sources, strictness};
 
 /// The number of seeds for each handout step at `Depth::Sample`. Each graded test gets one seed at that depth.
 const SAMPLED_STEP_SEEDS: u64 = 2;
@@ -66,18 +67,21 @@ impl Round {
         });
         let root = workspace()?;
         let (course, strictness) = (Course::read(&root)?, strictness::from_environment()?);
-        let stages = Vec::from_iter(registry.parts.iter().map(|part| stage(&course, part.name, strictness)));
+        let saved: Vec<Saved> = Saved::all().into_iter().collect::<Result<_, _>>()?;
+        let earlier_failures = EarlierFailures::new(saved, registry, strictness);
+        let stages = Vec::from_iter(registry.parts.iter().map(|part| Stage {
+            evidence: earlier_failures.digest(part.name),
+            ..stage(&course, part.name, strictness)
+        }));
         let mut memory = Memory::at(&root.join(lab_folder()).join("progress.json"));
         self.part.iter().filter(|_| self.reopen).for_each(|part| memory.reopen(part));
-        let (pool, saved) =
-            (Pool::new(&Setting::of(processors())), Saved::all().into_iter().collect::<Result<_, _>>()?);
         let mut tests = Tests {
             registry,
             course,
             root,
             strictness,
-            saved,
-            pool,
+            earlier_failures,
+            pool: Pool::new(&Setting::of(processors())),
             earlier_results: BTreeMap::new(),
             grading: None,
             skipped_violations: BTreeMap::new(),
@@ -85,8 +89,8 @@ impl Round {
             answer: None,
             step_warning: None,
         };
-        if let Some(test) = self.pass_over.and_then(|name| registry.find(&name)) {
-            tests.skip_violation(test, self.seed, &mut memory)?;
+        if let Some(case) = self.pass_over.and_then(|name| TestCase::find(registry, &name)) {
+            tests.skip_violation(case, self.seed, &mut memory)?;
         }
         tests.skipped_violations =
             registry.parts.iter().map(|part| (part.name, memory.skipped_violations(part.name))).collect();
@@ -96,22 +100,13 @@ impl Round {
 }
 
 fn stage(course: &Course, name: &str, strictness: Strictness) -> Stage {
-    // A part depends only on parts listed before it, so one reverse pass finds all transitive dependencies.
-    let (mut used, mut crates) = (vec![name.to_owned()], Vec::new());
-    for part in course.parts.iter().rev() {
-        if used.contains(&part.name) {
-            used.extend(part.needs.iter().cloned());
-            crates.push(&*part.package);
-        }
-    }
-    let unused = course.parts.iter().map(|part| &*part.package).filter(|package| !crates.contains(package));
-    let sources = sources::digest_without(&Vec::from_iter(unused));
+    let sources = sources::digest_of_part(course, name);
     // The course file is read at run time, so the sources do not include the seeds and points that it sets.
     let rules = digest_of(format!("{:?} {}", course.seeds, points_digest()).as_bytes());
     let digest = format!("{sources}-{rules:016x}{}", strictness::suffix(strictness));
     let is_bonus = course.part(name).is_some_and(|part| part.bonus);
     let page = course.part(name).map_or(String::new(), |part| part.page.clone());
-    Stage { name: name.to_owned(), page, needs: used.split_off(1), is_bonus, digest }
+    Stage { name: name.to_owned(), page, needs: course.needed_by(name), is_bonus, digest, evidence: String::new() }
 }
 
 fn send(message: &Message) {
@@ -124,11 +119,10 @@ struct Tests<'a> {
     course: Course,
     root: PathBuf,
     strictness: Strictness,
-    /// The runs that the student has saved, which `cargo lab run` replays too.
-    saved: Vec<Saved>,
+    earlier_failures: EarlierFailures,
     pool: Pool,
     /// The results of `earlier_result` so far, keyed by part name.
-    earlier_results: BTreeMap<String, Option<Earlier>>,
+    earlier_results: BTreeMap<String, Option<Grade>>,
     /// The status that replaces the previous failure on the screen if grading takes longer than `ACTIVITY_INTERVAL`.
     grading: Option<Standing>,
     /// The violations that the student has skipped, keyed by part name.
@@ -170,7 +164,7 @@ impl Tests<'_> {
     }
 
     /// Returns the part's result in an earlier `lab run`, if grading would give the same one now.
-    fn earlier_result(&mut self, stage: &Stage) -> Option<Earlier> {
+    fn earlier_result(&mut self, stage: &Stage) -> Option<Grade> {
         if !self.earlier_results.contains_key(&stage.name) {
             let result = part_grade::of_earlier_sweep(&self.graded(stage), self.strictness, self.registry);
             self.earlier_results.insert(stage.name.clone(), result);
@@ -183,8 +177,8 @@ impl Tests<'_> {
     }
 
     /// Runs a harm search for a failing run. If no harm is found, records the violation in `memory` as skipped.
-    fn skip_violation(&mut self, test: &'static LabTest, seed: u64, memory: &mut Memory) -> Result<(), String> {
-        let Err(failing) = self.run("the failed run again", vec![(test, seed)]) else { return Ok(()) };
+    fn skip_violation(&mut self, case: TestCase, seed: u64, memory: &mut Memory) -> Result<(), String> {
+        let Err(failing) = self.run("the failed run again", vec![(case, seed)]) else { return Ok(()) };
         let told = Cell::new(None);
         let on_progress = |percent| {
             if told.replace(Some(percent)) != Some(percent) {
@@ -197,7 +191,7 @@ impl Tests<'_> {
             Answer::Rejected(reason) => reason,
             Answer::Granted(entry, runs) => {
                 let answer = format!("Skipped `{}`: no harm was found in {runs} runs.", entry.code);
-                memory.skip_violation(test.part.name, entry);
+                memory.skip_violation(case.test.part.name, entry);
                 answer
             }
         });
@@ -220,12 +214,11 @@ impl Tests<'_> {
 
     /// Executes the runs in order until one fails with a finding that the student has not skipped. All the runs belong
     /// to one part.
-    fn run(&mut self, what: &str, runs: Vec<(&'static LabTest, u64)>) -> Result<Grade, Failed<Box<Report>>> {
-        let list = runs.first().map_or(Vec::new(), |(test, _)| self.skipped_in(test).to_vec());
-        let ranges = runs.into_iter().map(|(test, seed)| (TestCase::whole(test), SeedRange::only(seed)));
+    fn run(&mut self, what: &str, runs: Vec<(TestCase, u64)>) -> Result<Grade, Failed<Box<Report>>> {
+        let list = runs.first().map_or(Vec::new(), |(case, _)| self.skipped_in(case.test).to_vec());
+        let ranges = runs.into_iter().map(|(case, seed)| (case, SeedRange::only(seed)));
         let mut jobs = Jobs::new(ranges, self.strictness);
         jobs.is_graded = !list.is_empty();
-        let mut encountered_skips: Vec<SkippedViolation> = Vec::new();
         let (mut passed, mut last, mut told) = (0, None, Instant::now());
         let mut tally = Tally::default();
         send(&Message::Activity(format!("Running {what}")));
@@ -233,10 +226,8 @@ impl Tests<'_> {
         let each = |report: Report| {
             let then_passes = report.run.continuation.as_ref().is_some_and(|continuation| continuation.passed);
             if let Some(entry) = skipping::covering(&list, &report.run).filter(|_| then_passes) {
-                if encountered_skips.iter().all(|known| known.code != entry.code) {
-                    let run = RunName { test: report.run.job.case.test.name.to_owned(), seed: report.run.job.seed };
-                    encountered_skips.push(SkippedViolation { run, ..entry.clone() });
-                }
+                self.encountered_skips
+                    .push(SkippedViolation { run: skipping::name_of(report.run.job), ..entry.clone() });
             } else if report.run.failure().is_some() || report.run.is_unknown() {
                 last = Some(report);
                 return ControlFlow::Break(());
@@ -254,11 +245,8 @@ impl Tests<'_> {
         let fault = self.pool.sweep(&jobs, &mut FailFast::default(), |_, _| {}, each).err();
         let unknown = last.as_ref().filter(|last| last.run.is_unknown()).map(|last| last.run.remarks.join("\n"));
         if let Some(fault) = fault.or(unknown) {
-            // Exit without a verdict, so that the guide records neither a pass nor a failure.
-            eprintln!("error: {fault}\nthis is a problem with the test framework or this machine; try again");
-            std::process::exit(USAGE.into());
+            exit_without_verdict(&fault);
         }
-        self.encountered_skips = encountered_skips;
         match last {
             None => Ok(tally.grade(self.registry)),
             Some(failing) if skipping::covering(&list, &failing.run).is_some() => {
@@ -267,6 +255,12 @@ impl Tests<'_> {
             Some(failing) => Err(failed(failing)),
         }
     }
+}
+
+/// Ends the round, so that the guide records neither a pass nor a failure.
+fn exit_without_verdict(fault: &str) -> ! {
+    eprintln!("error: {fault}\nthis is a problem with the test framework or this machine; try again");
+    std::process::exit(USAGE.into())
 }
 
 fn failed(report: Report) -> Failed<Box<Report>> {
@@ -284,7 +278,11 @@ impl Examiner for Tests<'_> {
             return graded.iter().any(|test| test.is_expected());
         }
         let steps = self.steps(stage);
-        let mut run = |test: Option<&&'static LabTest>| test.map(|test| self.run("the tests", vec![(*test, 0)]));
+        let mut run = |test: Option<&&'static LabTest>| {
+            let result = test.map(|test| self.run("the tests", vec![(TestCase::whole(test), 0)]));
+            self.encountered_skips.clear(); // They do not belong to the part that is checked next.
+            result
+        };
         // Check a graded test too, because a first step that only inspects constants can fail without reaching a stub.
         matches!(run(steps.first()), Some(Ok(_)))
             || !matches!(run(graded.first()), Some(Err(failed)) if reached_stub(&failed.run))
@@ -296,7 +294,10 @@ impl Examiner for Tests<'_> {
 
     fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Box<Report>>> {
         let seeds = |step: &LabTest| if depth == Depth::Sample { SAMPLED_STEP_SEEDS } else { step.seeds() };
-        let runs = self.steps(stage).into_iter().flat_map(|step| (0..seeds(step)).map(move |seed| (step, seed)));
+        let runs = self
+            .steps(stage)
+            .into_iter()
+            .flat_map(|step| (0..seeds(step)).map(move |seed| (TestCase::whole(step), seed)));
         self.run(&format!("the steps for {}", stage.name.to_uppercase()), runs.collect()).map(drop)
     }
 
@@ -308,34 +309,23 @@ impl Examiner for Tests<'_> {
     ) -> Result<Grade, Failed<Box<Report>>> {
         let tests = self.graded(stage);
         let seeds = |test: &LabTest| if depth == Depth::Sample { 1 } else { test.seeds() };
-        let mut runs = Vec::from_iter(tests.iter().flat_map(|test| (0..seeds(test)).map(|seed| (*test, seed))));
+        let cases = tests.iter().map(|test| TestCase::whole(test));
+        let mut runs = Vec::from_iter(cases.flat_map(|case| (0..seeds(case.test)).map(move |seed| (case, seed))));
         // Most bugs show up with the first seed of some test, and the run that failed last time is the likeliest to
         // fail.
-        let earlier = (depth == Depth::Graded).then(|| self.earlier_result(stage)).flatten();
-        let first = if let Some(Earlier::Failed(test, seed)) = earlier.clone() { Some((test, seed)) } else { first };
-        let first = first.and_then(|(name, seed)| Some((*tests.iter().find(|test| test.name == name)?, seed)));
-        runs.sort_by_key(|(test, seed)| {
-            (first.is_none_or(|first| (first.0.name, first.1) != (test.name, *seed)), *seed)
+        runs.sort_by_key(|(case, seed)| {
+            (first.as_ref().is_none_or(|first| (&*first.0, first.1) != (case.test.name, *seed)), *seed)
         });
-        let grade = match earlier {
-            Some(Earlier::Passed(grade)) => {
+        let known = self.known_failures(stage);
+        self.repeat_seeds(&known)?;
+        let grade = match (depth == Depth::Graded).then(|| self.earlier_result(stage)).flatten() {
+            Some(grade) => {
                 self.grading = None; // There is nothing to wait for.
                 grade
             }
-            _ => self.run(&format!("the tests for {}", stage.name.to_uppercase()), runs)?,
+            None => self.run(&format!("the tests for {}", stage.name.to_uppercase()), runs)?,
         };
-        for saved in self.saved.iter().filter(|saved| tests.iter().any(|test| saved.is_of(test))) {
-            let job = saved.find_job(self.registry, self.strictness).ok();
-            let replayed = job.and_then(|job| self.pool.replay(job, saved));
-            let budget = VariationBudget::shared_by(self.saved.len(), true);
-            let replayed = replayed.map(|replayed| self.pool.vary(replayed, budget));
-            let Some(failing) = replayed.filter(|report| report.run.failure().is_some()) else { continue };
-            match skipping::covering(self.skipped_in(failing.run.job.case.test), &failing.run).cloned() {
-                Some(entry) if self.encountered_skips.iter().any(|known| known.code == entry.code) => {}
-                Some(entry) => self.encountered_skips.push(entry),
-                None => return Err(failed(failing)),
-            }
-        }
+        self.replay_files(stage, known)?;
         Ok(grade)
     }
 
@@ -350,6 +340,10 @@ impl Examiner for Tests<'_> {
     fn show(&mut self, parts: Vec<(String, PartState)>, mut notes: Vec<String>, failed: Option<Box<Report>>) {
         notes.splice(..0, self.answer.clone());
         notes.extend(self.step_warning.as_ref().and_then(|warning| warning.note(&notes)));
+        let is_stored = std::mem::take(&mut self.earlier_failures.has_stored_failure);
+        if is_stored {
+            notes.push(earlier_failures::NOTE.to_owned());
+        }
         let warnings = report::std_use_warnings(Style::default());
         if !warnings.is_empty() {
             notes.push("Your code uses std where it should use labsim; see the warnings below.".to_owned());
@@ -361,8 +355,10 @@ impl Examiner for Tests<'_> {
             );
         }
         let standing = Standing { parts, notes, warnings: warnings + &dependencies, ..Standing::default() };
-        let passable =
-            failed.as_deref().and_then(|failing| skipping::offer(self.skipped_in(failing.run.job.case.test), failing));
+        let passable = failed
+            .as_deref()
+            .filter(|_| !is_stored)
+            .and_then(|failing| skipping::offer(self.skipped_in(failing.run.job.case.test), failing));
         let show = |report: Option<&Report>| {
             report.into_iter().for_each(latest_failure::record);
             let obstacle = report.map(|report| Obstacle {
@@ -371,7 +367,8 @@ impl Examiner for Tests<'_> {
             });
             send(&Message::Standing(Box::new(Standing { obstacle, ..standing.clone() })));
         };
-        let Some(failed) = failed.as_deref().filter(|failed| failed.saved.is_none()) else {
+        let Some(failed) = failed.as_deref().filter(|failed| failed.saved.is_none() && !failed.run.stats.is_real)
+        else {
             return show(failed.as_deref());
         };
         // Shrinking a graded test's run may take seconds, so show the unshrunk run in the meantime.

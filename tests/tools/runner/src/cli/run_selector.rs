@@ -13,6 +13,7 @@ use super::strict_flag::StrictFlag;
 use super::test_selector::select_cases;
 use crate::debug::latest_failure;
 use crate::report::store_page;
+use crate::run::known_failures;
 use crate::run::paths::page_name_of_run;
 use crate::run::printed_lines::with_printed_lines;
 use crate::run::record_budget::fewest_events;
@@ -129,6 +130,7 @@ impl SelectedRun {
         let mut pool = (!crate::run::submission::is_graded()).then(|| Pool::new(&Setting::of(1)));
         let isolated = pool.as_mut().and_then(|pool| pool.examine(self.job, self.saved.clone()));
         isolated.iter().for_each(latest_failure::record);
+        isolated.iter().for_each(known_failures::add);
         let prints = match isolated {
             Some(report) if !report.run.can_be_recorded() => return (report, None),
             Some(report) => !report.run.output.is_empty(),
@@ -178,6 +180,7 @@ impl SelectedRun {
         let mut pool = (!crate::run::submission::is_graded()).then(|| Pool::new(&Setting::of(1)))?;
         let tried = Report { saved: self.saved.clone(), ..pool.try_out(self.job, self.trial())?.into() };
         latest_failure::record(&tried);
+        known_failures::add(&tried);
         Some(tried)
     }
 }

@@ -10,7 +10,7 @@ use super::strict_flag::StrictFlag;
 use super::{USAGE, print};
 use crate::debug::latest_failure;
 use crate::report::{self, RunSummary, Style};
-use crate::run::{Job, Pool, Report, Saved, Setting, TestCase, VariationBudget, interrupted, own_test};
+use crate::run::{Job, Pool, Report, Saved, Setting, TestCase, VariationBudget, interrupted, known_failures, own_test};
 use crate::worker;
 use grading::check::Kind;
 use grading::suites::Registry;
@@ -63,6 +63,7 @@ impl SavedResults {
             return self.failures.push((interrupted().unwrap_or(Kind::Harness.exit_code()), line));
         };
         latest_failure::record(&result);
+        known_failures::add(&result);
         let line = format!("a saved run failed: cargo lab run {}", result.command_arguments());
         self.failures.extend(result.run.kind().map(|kind| (kind.exit_code(), line)));
         let ends_process = result.run.process.must_exit() && setting.workers == 0;

@@ -17,7 +17,9 @@ use crate::debug::latest_failure;
 use crate::report::{self, Style};
 use crate::run::paths::run_file_of;
 use crate::run::pool::protocol::draw_token;
-use crate::run::{Pool, Search, Setting, ShrinkBudget, ShrinkResult, interrupted, note_signals, sources};
+use crate::run::{
+    Pool, Report, Search, Setting, ShrinkBudget, ShrinkResult, interrupted, known_failures, note_signals, sources,
+};
 use crate::units::{micros, seconds};
 use grading::suites::Registry;
 
@@ -64,10 +66,11 @@ impl Shrink {
         }
         let setting = Setting::of(self.jobs.map_or(processors().min(WORKERS_MAX), usize::from));
         let (pool, budget) = (&mut Pool::new(&setting), ShrinkBudget { steps: self.steps, cpu: Duration::MAX });
-        let Some(mut search) = Search::begin(pool, job, saved.map_or_else(Kept::all, |saved| saved.file.kept), budget)
-        else {
+        let kept = saved.as_ref().map_or_else(Kept::all, |saved| saved.file.kept.clone());
+        let Some(mut search) = Search::begin(pool, job, kept, budget) else {
             return stopped_or("the machine is too busy to finish this run; try again later");
         };
+        known_failures::add(&Report { saved, ..search.original.clone().into() });
         if let (None, Some(warning)) = (search.original.finding(), search.original.warnings.first()) {
             return Err(format!(
                 "this run has only warnings; to treat the first one as a failure and shrink the run, add --strict={}",

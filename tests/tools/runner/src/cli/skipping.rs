@@ -38,7 +38,11 @@ pub(super) fn covering<'a>(list: &'a [SkippedViolation], run: &Run) -> Option<&'
 pub(super) fn offer(list: &[SkippedViolation], report: &Report) -> Option<RunName> {
     let Report { run, saved, .. } = report;
     let is_skippable = run.finding().is_some_and(Continuation::can_follow) && covering(list, run).is_none();
-    (is_skippable && saved.is_none()).then(|| RunName { test: run.job.case.test.name.to_owned(), seed: run.job.seed })
+    (is_skippable && saved.is_none()).then(|| name_of(run.job))
+}
+
+pub(super) fn name_of(job: Job) -> RunName {
+    RunName { test: job.case.to_string(), seed: job.seed }
 }
 
 /// Searches for harm caused by the violation in `failing`. `budget` is the search budget for a whole part, and
@@ -68,10 +72,7 @@ pub(super) fn examine(
             harm.clause(),
             search.harmful.unwrap_or(search.from)
         )),
-        None => {
-            let run = RunName { test: failing.job.case.test.name.to_owned(), seed: failing.job.seed };
-            Answer::Granted(SkippedViolation { code, scope, run }, search.runs)
-        }
+        None => Answer::Granted(SkippedViolation { code, scope, run: name_of(failing.job) }, search.runs),
     })
 }
 

@@ -19,7 +19,7 @@ use super::saved_run_replay::SavedResults;
 use super::sweep_record::{self, RecordWriter, SweepPlan, SweepResults};
 use crate::debug::latest_failure;
 use crate::report::{self, Bugs, ReportDeduplicator, RunSummary, Style};
-use crate::run::{Hangs, Job, Jobs, Limits, Mode, Pool, Report, Setting, interrupted};
+use crate::run::{Hangs, Job, Jobs, Limits, Mode, Pool, Report, Setting, interrupted, known_failures};
 use crate::units::micros;
 use crate::worker;
 use grading::check::Kind;
@@ -198,6 +198,7 @@ impl Sweep {
             summary.swept_us = micros(*wall + begun.elapsed());
             card.strip(&mut summary);
             add(record, &summary.whole());
+            known_failures::add(&result);
             card.count(&summary);
             // With `--verbose`, report each test's first failure immediately.
             if !json && style.is_verbose && run.failure().is_some() && reported.insert(summary.test.clone()) {

@@ -180,6 +180,11 @@ impl RunSummary {
         self.finding.code.as_deref() == Some(Code::CutShort.name())
     }
 
+    /// True if the run counts as failed although it was skipped or cut short, so that it might have passed.
+    pub(crate) fn lacks_own_result(&self) -> bool {
+        self.was_stopped_early() || self.finding.code.as_deref() == Some(Code::NotTried.name())
+    }
+
     /// Formats the run and its findings as the JSON line that `--json` prints. It omits the fields that are only
     /// written to the results file, such as coverage goals and resource usage.
     pub(crate) fn json(&self) -> String {

@@ -1,4 +1,4 @@
-//! Writes a recorded run as JSON lines or as an HTML page. The page for each test's most recent failure is kept in
+//! Writes a recorded run as JSON lines or as an HTML page. The page of each reported failure is kept in
 //! `target/lab`.
 
 use std::io::{self, Write};

@@ -17,6 +17,7 @@ mod harm_planner;
 mod harm_search;
 mod interrupt;
 mod job;
+pub(crate) mod known_failures;
 pub(crate) mod logger;
 pub(crate) mod logger_detection;
 mod machine_delay;

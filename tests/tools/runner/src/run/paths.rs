@@ -22,28 +22,19 @@ pub(crate) fn lab_folder() -> PathBuf {
     found.map_or_else(|| DEFAULT_FOLDER.into(), |target| target.join("lab"))
 }
 
-/// Returns the path of the HTML page that shows a test's failed run, relative to the workspace root.
-pub(crate) fn page_of(test: &str) -> String {
-    format!("{}.html", stem(test))
+/// Returns the path of the HTML page with this name, relative to the workspace root.
+pub(crate) fn page_of(name: &str) -> String {
+    format!("{}.html", stem(name))
 }
 
-/// Returns the name of a report's page. It is the test's name, so that a student can reload the page after the next report.
-pub(crate) fn page_name_of_report(job: Job, saved: Option<&Saved>) -> String {
-    // A student's own file may be reported beside a seed of its test.
-    let is_own = |path: &Path| !path.starts_with(DEFAULT_FOLDER) && !path.starts_with(lab_folder());
-    if saved.is_some_and(|saved| is_own(Path::new(&saved.path))) {
-        return page_name_of_run(job, saved);
-    }
-    format!("{}{}", job.case, strictness::suffix(job.strictness))
-}
-
-/// Returns a name for a page that shows only this seed or this saved run.
+/// Returns the name of the page that shows this seed or this saved run. No other run has that name, so that a report's
+/// link stays true while other commands run.
 pub(crate) fn page_name_of_run(job: Job, saved: Option<&Saved>) -> String {
     let suffix = strictness::suffix(job.strictness);
-    match saved.and_then(|saved| Path::new(&saved.path).file_stem()) {
-        Some(stem) => format!("run-{}{suffix}", stem.display()),
-        None => format!("{job}{suffix}"),
-    }
+    let Some(path) = saved.map(|saved| Path::new(&saved.path)) else { return format!("{job}{suffix}") };
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    let is_own = !path.starts_with(DEFAULT_FOLDER) && !path.starts_with(lab_folder());
+    format!("{}{}{suffix}", if is_own { "run-" } else { "" }, stem.trim_end_matches(&suffix))
 }
 
 /// Returns the path of the `.run` file in which the shrunk run of `job` is saved. `suffix` is added to the file's name

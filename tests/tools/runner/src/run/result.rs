@@ -204,7 +204,7 @@ pub(crate) struct FailureSignature {
 }
 
 impl<J> Run<J> {
-    fn with_job<K>(self, job: K) -> Run<K> {
+    pub(super) fn with_job<K>(self, job: K) -> Run<K> {
         let Self { job: _, outcome, stats, process, warnings, remarks, faults, decisions, continuation, output } = self;
         Run { job, outcome, stats, process, warnings, remarks, faults, decisions, continuation, output }
     }

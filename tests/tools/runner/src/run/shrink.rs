@@ -198,7 +198,7 @@ impl Pool {
         if !repeats || search.original.decisions.names.is_empty() {
             return None;
         }
-        let path = run_file_of(run.job, strictness::suffix(run.job.strictness));
+        let path = run_file_of(run.job, &strictness::suffix(run.job.strictness));
         let mut shrunk = search.finish(&path)?;
         shrunk.report.symptom = symptom(&shrunk.report.run, run);
         shrunk.report.saved.as_ref()?.file.write(&root.join(path)).ok()?;

@@ -4,15 +4,16 @@
 //! for another workspace that shares the target folder, that implementation may not be the user's, and an empty
 //! skeleton could receive a full score. To prevent this, the build scripts in `tests/build` embed a list of the source
 //! files and their digests. This module compares that list with the files in the current workspace. Files that are not
-//! on the list were not compiled, so they are not checked.
+//! on the list are not checked.
 //!
 //! Cargo detects changes by modification time, and treats a file that is older than the last build as up to date
 //! regardless of its contents. Files that were unpacked or copied with their original timestamps must therefore be
 //! touched before cargo will rebuild them. Other changed files need only a normal rebuild.
 
+mod digests;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -20,7 +21,12 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use grading::student::{STUDENTS, digest_of};
 use plumbing::build_output::profile_folder;
 
-use super::{scan_cache, submission};
+pub(crate) use self::digests::{build_id, digest_of_listed, digest_of_part, digest_of_program, has_unlisted_inputs};
+pub use self::digests::{digest, version};
+use super::submission;
+
+/// The name of a list's entry for the compiler's inputs that are not files, such as environment variables.
+const SETTINGS: &str = "$settings";
 
 /// Returns the packages that were compiled into this program, with their source files, from the build script's list.
 fn compiled_packages() -> &'static [Package<'static>] {
@@ -39,6 +45,8 @@ struct Package<'a> {
     at: SystemTime,
     /// The hash of each source file, and its path from the root of the workspace.
     files: Vec<(u64, &'a str)>,
+    /// The hash of the package's other inputs, if it is a student's crate.
+    settings: Option<u64>,
 }
 
 /// The shell for which a suggested command is written.
@@ -230,80 +238,6 @@ pub(crate) fn listed_files() -> impl Iterator<Item = &'static str> {
     compiled_packages().iter().flat_map(|package| &package.files).map(|(_, name)| *name)
 }
 
-/// Returns the version of the tests, followed by a hash of the sources of the tests and the simulator. The student's
-/// code does not affect it.
-pub fn version() -> &'static str {
-    static VERSION: LazyLock<String> =
-        LazyLock::new(|| format!("{} ({:08x})", env!("CARGO_PKG_VERSION"), digest_of_tests(compiled_packages()) >> 32));
-    &VERSION
-}
-
-/// Returns a hash of the sources that decide a verdict: every lab's checks and adapter, and the crates that they use.
-fn digest_of_tests(packages: &[Package]) -> u64 {
-    // `tests` contains manifests that students edit, and the runner only runs tests and reports on them.
-    const WITHOUT_VERDICTS: [&str; 2] = ["tests", "tests/tools/runner"];
-    let has_verdicts = |package: &&Package| {
-        course_config::layout::is_of_checks(&format!("{}/src", package.name))
-            && !WITHOUT_VERDICTS.contains(&package.name)
-    };
-    let checks = packages.iter().filter(has_verdicts).flat_map(|package| &package.files);
-    let all = packages.iter().flat_map(|package| &package.files);
-    let adapters = all.filter(|(_, name)| name.starts_with("tests/src/") && name.contains("_adapter"));
-    digest_of_files(checks.chain(adapters).collect())
-}
-
-/// Returns a hash of all sources that can affect a run. Programs with the same hash give the same run for a seed.
-pub fn digest() -> &'static str {
-    static DIGEST: LazyLock<String> =
-        LazyLock::new(|| format!("{:016x}", digest_of_packages(compiled_packages().iter())));
-    &DIGEST
-}
-
-/// Returns a hash of all sources that can affect a run, except for those of the crates in these folders.
-pub(crate) fn digest_without(crates: &[&str]) -> String {
-    format!("{:016x}", digest_of_packages(compiled_packages().iter().filter(|package| !crates.contains(&package.name))))
-}
-
-fn digest_of_packages<'a>(packages: impl Iterator<Item = &'a Package<'a>>) -> u64 {
-    digest_of_files(packages.flat_map(|package| &package.files).collect())
-}
-
-fn digest_of_files(mut files: Vec<&(u64, &str)>) -> u64 {
-    files.sort_by_key(|(_, name)| *name);
-    let list = String::from_iter(files.iter().map(|(digest, name)| format!("{digest:016x} {name}\n")));
-    digest_of(list.as_bytes())
-}
-
-/// Returns a checksum of this program's executable, which changes whenever the build differs in any way.
-pub(crate) fn digest_of_program() -> String {
-    let program = std::env::current_exe().unwrap_or_default();
-    let checksum = || checksum_of(&program).unwrap_or_default();
-    // With debug information the executable exceeds 100 MB, so cache its checksum for each build.
-    let (Some(root), Some(name), Ok(file)) = (root(), program.file_name(), program.metadata()) else {
-        return checksum();
-    };
-    let build = format!("{program:?} {} {:?}", file.len(), file.modified());
-    scan_cache::cached(&root, &format!("checksum-{}", name.display()), &build, |_| checksum())
-}
-
-/// Returns the length and the CRC-32 of a file, without loading all of it.
-fn checksum_of(path: &Path) -> io::Result<String> {
-    let mut file = BufReader::with_capacity(1 << 16, fs::File::open(path)?);
-    let mut hasher = crc32fast::Hasher::new();
-    while let chunk @ [_, ..] = file.fill_buf()? {
-        hasher.update(chunk);
-        let length = chunk.len();
-        file.consume(length);
-    }
-    Ok(format!("{:08x}{:08x}", file.get_ref().metadata()?.len() as u32, hasher.finalize()))
-}
-
-/// Returns a hash that changes whenever a listed package is rebuilt. It is much cheaper to compute than [`digest`].
-pub(crate) fn build_id() -> u64 {
-    static ID: LazyLock<u64> = LazyLock::new(|| digest_of(compiled_list().as_bytes()));
-    *ID
-}
-
 /// Compares the sources that this program was built from with the files in the current workspace. Returns `None` if
 /// they are equal, if there is no workspace, or if `lab grade` has started this program for a submission.
 pub fn difference() -> Option<Difference> {
@@ -335,9 +269,13 @@ fn packages(compiled_packages: &str) -> Vec<Package<'_>> {
     let mut packages: Vec<Package> = Vec::new();
     for (first, second) in compiled_packages.split('\t').filter_map(|entry| entry.split_once(' ')) {
         if let Ok(millis) = second.parse() {
-            packages.push(Package { name: first, at: UNIX_EPOCH + Duration::from_millis(millis), files: Vec::new() });
+            let at = UNIX_EPOCH + Duration::from_millis(millis);
+            packages.push(Package { name: first, at, files: Vec::new(), settings: None });
         } else if let (Some(package), Ok(digest)) = (packages.last_mut(), u64::from_str_radix(first, 16)) {
-            package.files.push((digest, second));
+            match second {
+                SETTINGS => package.settings = Some(digest),
+                file => package.files.push((digest, file)),
+            }
         }
     }
     packages
@@ -386,25 +324,7 @@ fn compare(root: &Path, packages: &[Package]) -> Option<Difference> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_stored_digest_of_sources_does_not_depend_on_the_compiler() {
-        // This is SipHash 2-4 of no bytes, with a key of zeros.
-        assert_eq!(digest_of(b"\r"), 0x1e92_4b9d_7377_00d7);
-        assert_eq!(
-            digest_of_files(vec![&(2, "b.rs"), &(1, "a.rs")]),
-            digest_of(b"0000000000000001 a.rs\n0000000000000002 b.rs\n")
-        );
-    }
-
     const HOUR: Duration = Duration::from_secs(3600);
-
-    #[test]
-    fn a_checksum_covers_every_chunk_of_a_file() {
-        let bytes = Vec::from_iter((0..200_000_u32).map(|at| (at % 251) as u8));
-        let file = tempfile::NamedTempFile::new().unwrap();
-        fs::write(&file, &bytes).unwrap();
-        assert_eq!(checksum_of(file.path()).unwrap(), format!("00030d40{:08x}", crc32fast::hash(&bytes)));
-    }
 
     /// Creates a fake workspace in a temporary folder. Returns its path, and the list of source hashes that a program
     /// would contain if it had been built there an hour ago.
@@ -468,31 +388,6 @@ mod tests {
         save(&root, "labsim/src/log.rs", "older", 2 * HOUR);
         assert_eq!(differ(&root, &list).1, ["labsim"], "each crate of a list is built by itself");
         fs::remove_dir_all(root).expect("it can go");
-    }
-
-    #[test]
-    fn the_version_follows_the_checks_of_every_lab_and_nothing_else() {
-        let names = [
-            "tests/framework/grading",
-            "tests/suites/shards/checks",
-            "labs/paxos/checks",
-            "labs/paxos",
-            "raft",
-            "tests",
-            "tests/tools/runner",
-        ];
-        let digest_after_edit = |edited: &str| {
-            let package = |name| Package { name, at: UNIX_EPOCH, files: vec![(u64::from(name == edited), name)] };
-            digest_of_tests(&names.map(package))
-        };
-        let changes = names.map(|name| digest_after_edit(name) != digest_after_edit(""));
-        assert_eq!(changes, [true, true, true, false, false, false, false]);
-
-        let with_adapter = |digest| {
-            let files = vec![(digest, "tests/src/student_adapter.rs")];
-            digest_of_tests(&[Package { name: "tests", at: UNIX_EPOCH, files }])
-        };
-        assert_ne!(with_adapter(0), with_adapter(1));
     }
 
     #[test]

@@ -41,9 +41,9 @@ pub(crate) fn flag(strictness: Strictness) -> String {
     }
 }
 
-/// Returns the file name suffix that distinguishes a harmful run's `.run` file and page from an ordinary run's.
-pub(crate) fn suffix(strictness: Strictness) -> &'static str {
-    if strictness == Strictness::UntilHarm { "-harm" } else { "" }
+/// Returns the suffix that distinguishes the `.run` file and the page of a run with this strictness, such as `-strict`.
+pub(crate) fn suffix(strictness: Strictness) -> String {
+    flag(strictness).replace(" --", "-").replace('=', "-")
 }
 
 pub(crate) fn from_environment() -> Result<Strictness, String> {

@@ -18,6 +18,7 @@ use super::decisions::{blocks, keeps_block, keeps_wait};
 use super::faults::takes_time;
 use super::reachability::{connected_majority, is_linked_to_majority, reach_each_other};
 use super::stalemate::{STALEMATE_LIMIT_MS, StalemateWatcher, is_judgeable};
+use crate::check::{Code, Finding};
 use crate::harness::{Client, Lab, START_THREAD, for_declared_timeouts};
 
 /// The key that `read` and `write` use. The background clients use it too.
@@ -75,13 +76,14 @@ impl<'a> Player<'a> {
         for (position, step) in played.flat_map(|(_, (first, block))| (first..).zip(block)) {
             let line = script.lines.get(position);
             if labsim::elapsed() > LAST_SCENARIO {
+                self.fail_if_expect_is_skipped(script, position, 0);
                 let limit = LAST_SCENARIO.as_secs();
                 line.iter().for_each(|line| {
                     self.lab.warn(format!("line {line}: skipped, because statements cannot start after {limit} s"))
                 });
                 break;
             }
-            if self.play_step(position, step).is_none() {
+            if self.play_step(script, position, step).is_none() {
                 line.iter().for_each(|line| self.lab.warn(format!("line {line}: this wait timed out: {step}")));
             }
         }
@@ -93,8 +95,24 @@ impl<'a> Player<'a> {
         self
     }
 
+    /// Fails the run of a scenario file that ends before the given action of a step, if an `expect` comes later or still
+    /// waits for its moment.
+    fn fail_if_expect_is_skipped(&self, script: &Script, position: usize, action: usize) {
+        for (own, (step, line)) in script.steps.iter().zip(&script.lines).enumerate() {
+            let Some(expect) = step.actions().iter().rposition(|action| *action == Action::ExpectLeader) else {
+                continue;
+            };
+            if (own, expect) >= (position, action) || self.injector.with_script(|state| state.missed.contains(&own)) {
+                let limit = LAST_SCENARIO.as_secs();
+                let message =
+                    format!("the `expect` on line {line} was not checked, because no statement starts after {limit} s");
+                self.lab.end(Finding::quoting(Code::ScenarioTooLong, message));
+            }
+        }
+    }
+
     /// Runs one step. Returns `None` if the step timed out waiting for a leader.
-    fn play_step(&mut self, position: usize, step: &Step) -> Option<()> {
+    fn play_step(&mut self, script: &Script, position: usize, step: &Step) -> Option<()> {
         match step {
             Step::Wait(duration) if keeps_wait(position, step) => {
                 self.wait(Awaited::News, duration.as_micros().div_ceil(1000) as u64, |_| None::<()>);
@@ -111,7 +129,11 @@ impl<'a> Player<'a> {
                 self.known_term = leader?.term;
             }
             Step::Do(actions) => {
-                for (action, own) in actions.iter().enumerate().take_while(|_| labsim::elapsed() <= LAST_SCENARIO) {
+                for (action, own) in actions.iter().enumerate() {
+                    if labsim::elapsed() > LAST_SCENARIO {
+                        self.fail_if_expect_is_skipped(script, position, action);
+                        break;
+                    }
                     self.act(Position { step: position, action, is_added: false }, own, Context::default());
                 }
             }

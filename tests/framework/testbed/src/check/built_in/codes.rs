@@ -525,6 +525,8 @@ codes! {
         "{subject}";
     CutShort = "cut-short", None, Failure, Stuck,
         "{subject}";
+    ScenarioTooLong = "scenario-too-long", None, Failure, Limit,
+        "{subject}";
     NotDeterministic = "not-deterministic", None, Failure, NotDeterministic,
         "the same seed produced two different runs";
     ExpectationMissed = "expectation-missed", None, Failure, Safety,

@@ -102,7 +102,7 @@ fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
     ];
     let report = student.lab(&format!("run {FAILING} --verbose"), 10, &parts);
     assert!(report.contains(&format!("again: cargo lab run {file}\n")), "{report}");
-    assert!(student.read("target/lab/adversary_2b.html").contains("\"neighbour\":"));
+    assert!(student.read("target/lab/adversary_2b-0.html").contains("\"neighbour\":"));
     let failure = report.lines().find(|line| line.contains("= noticed: ")).unwrap();
     for words in [
         format!("run {file}"),

@@ -99,11 +99,11 @@ fn with_visible_output_the_report_is_about_the_run_that_was_printed() {
 fn examining_a_seed_leaves_the_page_of_its_report_alone() {
     let lab = workspace("", "");
     let lab = lab.with("CARGO_TARGET_DIR", lab.folder.join("target"));
-    lab.run("run shrinks_1a --seed 1").exits(13).prints(&["shrunk", "shrinks_1a.html"]);
-    let page = lab.read("target/lab/shrinks_1a.html");
+    lab.run("run shrinks_1a --seed 1").exits(13).prints(&["shrunk", "shrinks_1a-1.html"]);
+    let page = lab.read("target/lab/shrinks_1a-1.html");
     lab.run("replay shrinks_1a --seed 1").exits(13).prints(&["shrinks_1a-seed-1.html"]);
     lab.run("why shrinks_1a --seed 2 --call 1").rejects("no calls");
-    assert!(lab.read("target/lab/shrinks_1a.html") == page);
+    assert!(lab.read("target/lab/shrinks_1a-1.html") == page);
     assert!(lab.read("target/lab/shrinks_1a-seed-1.html").contains("prints fault 0"));
 }
 

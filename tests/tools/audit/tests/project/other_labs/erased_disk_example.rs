@@ -68,7 +68,7 @@ pub(crate) const UNIMPLEMENTED: LabTest = LabTest {
 
 /// Commits a command on the leader and one follower, and restarts that follower with an empty disk. Returns the leader,
 /// and the other follower, which is cut off.
-fn erase_a_copy(lab: &Lab) -> (usize, usize) {
+pub(crate) fn erase_a_copy(lab: &Lab) -> (usize, usize) {
     let leader = lab.check_one_leader();
     let (erased, lagging) = ((leader + 1) % 3, (leader + 2) % 3);
     lab.disconnect(lagging);

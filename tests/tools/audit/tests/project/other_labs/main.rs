@@ -4,12 +4,17 @@ mod erased_disk_example;
 mod failing_examples;
 mod output_examples;
 mod primary_backup_example;
+mod rare_failure_example;
 mod ticket_server_example;
 mod two_groups_example;
 
 use tests::suites::Registry;
 
 fn main() -> std::process::ExitCode {
+    if std::env::var_os(rare_failure_example::PANICKING_SEED).is_some() {
+        let test = &rare_failure_example::TEST;
+        return tests::cli::main_with(&Registry { parts: &[rare_failure_example::TEST.part], tests: vec![test] });
+    }
     let mut tests = vec![
         &ticket_server_example::TEST,
         &failing_examples::UNSYNCED_TICKETS,

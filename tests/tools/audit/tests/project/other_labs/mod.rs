@@ -58,7 +58,7 @@ fn assert_has(text: &str, parts: &[&str]) {
 /// unshrunk run's record. Also writes that record's HTML page for the browser tests.
 fn fails(test: &'static LabTest, exit_code: i32, parts: &[&str]) -> (String, Value) {
     assert_has(&report_of_cargo_test(test), parts);
-    let files = [".html", "-0.run"].map(|ending| root().join(format!("target/lab/{}{ending}", test.name)));
+    let files = ["-0.html", "-0.run"].map(|ending| root().join(format!("target/lab/{}{ending}", test.name)));
     files.iter().for_each(|file| fs::remove_file(file).expect("`cargo test` has stored the page and the shrunk run"));
     let (code, report) = lab(&["run", test.name, "--seeds", "1", "--jobs", "1"]);
     assert_eq!(code, Some(exit_code), "{report}");

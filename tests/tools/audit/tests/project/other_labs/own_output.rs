@@ -129,7 +129,7 @@ fn printed_lines_have_their_place_among_the_events() {
 fn the_page_of_a_report_has_the_printed_lines() {
     // The dummy workspace does not contain the sources, so the command stores its pages in the repository.
     let cli = workspace("", "");
-    let page = crate::root().join("target/lab/prints_1a.html");
+    let page = crate::root().join("target/lab/prints_1a-0.html");
     let _ = std::fs::remove_file(&page);
     cli.run("run prints_1a --seeds 2").exits(13).prints(&["= printed: "]);
     assert!(std::fs::read_to_string(page).expect("it is stored").contains("\"half a line\""));

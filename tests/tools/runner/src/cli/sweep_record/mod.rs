@@ -13,7 +13,7 @@ mod results_folder;
 mod run_set;
 mod writer;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
@@ -178,7 +178,9 @@ pub(super) struct SweepResults {
     /// The test and seed of each run that has neither passed nor failed so far, because its verdict is `Unknown`. A
     /// later result of the same run replaces that verdict.
     unknown: BTreeSet<(String, u64)>,
-    /// While files are being merged, the runs that were cut short. A later file may have their full results.
+    /// The seed of the first run of each test that has failed with each finding code, apart from warnings.
+    pub(super) first_failures: BTreeMap<(String, String), u64>,
+    /// While files are being merged, the runs that were cut short or skipped. A later file may have their full results.
     postponed: Option<Vec<(RunSummary, Strictness)>>,
 }
 
@@ -188,10 +190,24 @@ impl SweepResults {
         Self { postponed: Some(Vec::new()), ..Self::default() }
     }
 
-    /// Counts the runs that were cut short, unless they have another result.
+    /// Counts the runs that were cut short or skipped, unless they have another result.
+    ///
+    /// Seeds that were skipped after runs that were cut short are as undetermined as those runs. If all those runs have
+    /// since got a result, the skipped seeds count as missing.
     pub(super) fn finish_merging(&mut self) {
-        for (run, strictness) in self.postponed.take().unwrap_or_default() {
-            self.count(&run, strictness, false);
+        let postponed = self.postponed.take().unwrap_or_default();
+        let (cut_short, skipped): (Vec<_>, Vec<_>) = postponed.iter().partition(|(run, _)| run.was_stopped_early());
+        let mut settled_tests = BTreeSet::from_iter(cut_short.iter().map(|(run, _)| &run.test));
+        for (run, strictness) in cut_short {
+            if !self.runs.contains(&run.test, run.seed) {
+                settled_tests.remove(&run.test);
+            }
+            self.count(run, *strictness, false);
+        }
+        for (run, strictness) in skipped {
+            if !settled_tests.contains(&run.test) || self.runs.contains(&run.test, run.seed) {
+                self.count(run, *strictness, false);
+            }
         }
     }
 
@@ -200,8 +216,12 @@ impl SweepResults {
         // `--json` output states its strictness only at the end, so infer it: a warning fails only a strict run.
         let own = if run.class() == Some(Class::Warning) { Strictness::Strict } else { Strictness::Lenient };
         let strictness = plan.map_or(own, |plan| plan.strictness);
+        if let Some(code) = run.finding.code.as_ref().filter(|_| own == Strictness::Lenient && !run.lacks_own_result())
+        {
+            self.first_failures.entry((run.test.clone(), code.clone())).or_insert(run.seed);
+        }
         match &mut self.postponed {
-            Some(postponed) if run.was_stopped_early() => postponed.push((run.clone(), strictness)),
+            Some(postponed) if run.lacks_own_result() && !is_real => postponed.push((run.clone(), strictness)),
             _ => self.count(run, strictness, is_real),
         }
     }
@@ -228,9 +248,10 @@ impl SweepResults {
     }
 
     /// Handles a second result for a test and seed that is already counted, and returns true if it replaces the first.
-    /// A failure replaces a pass, and either replaces an unknown result. A run that was cut short replaces nothing.
+    /// A failure replaces a pass, and either replaces an unknown result. A run that was cut short or skipped
+    /// replaces nothing.
     fn compare(&mut self, run: &RunSummary) -> bool {
-        if run.was_stopped_early() {
+        if run.lacks_own_result() {
             return false;
         }
         let has_failed = self.failed.contains(&run.test, run.seed);
