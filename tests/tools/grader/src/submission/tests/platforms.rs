@@ -189,6 +189,47 @@ fn an_export_of_gradescope_has_the_names_of_its_metadata() {
     assert_eq!(teams(&with_escape), teams(METADATA), "characters that YAML forbids must not hide anchors");
 }
 
+/// Returns three records as Ruby writes them, with `fault` before the first one's time and at its end.
+fn records_with_aliases(fault: &str) -> String {
+    const TIME: &str = ":created_at: !ruby/object:ActiveSupport::TimeWithZone";
+    format!(
+        "---\nsubmission_1:\n  :submitters:\n  - :name: Zoë\n    :sid: &7 '007'\n  :results:\n    output: {fault}  {TIME}\n    \
+         utc: &1 2026-01-01 10:00:01.000000000 Z\n    zone: &2 !ruby/object:ActiveSupport::TimeZone\n      \
+         name: Etc/UTC\n    time: *1\n  :history:\n  - output: {fault}\
+         submission_2:\n  :history:\n  - output: |\n      é *3 ü\n    :created_at: &4 2026-01-01 10:00:02 Z\n  \
+         {TIME}\n    utc: *4\n    zone: *2\n  :submitters:\n  - :name: Bob\n    :sid: *7\n\
+         submission_3:\n  {TIME}\n    zone: *99\n    utc: &5 2026-01-01 10:00:03 Z\n    time: *5\n"
+    )
+}
+
+#[test]
+fn a_fault_in_one_gradescope_field_loses_no_time() {
+    let mut faults = Vec::from(["[ } not YAML\n", "\"unclosed\n", "*98\n", "a: b: c\n"].map(String::from));
+    faults.push(format!("{}{}\n", "[".repeat(200), "]".repeat(200)));
+    // Ruby writes YAML 1.1, in which these characters end a line.
+    for line_end in ['\u{2028}', '\u{2029}', '\u{85}', '\r'] {
+        faults.push(format!("|2\n{line_end}      one{line_end}      two{line_end}"));
+    }
+    for fault in faults {
+        let teams = gradescope::teams(records_with_aliases(&fault).as_bytes()).unwrap();
+        let times = Vec::from_iter(teams.values().map(|team| team.submitted_at));
+        assert_eq!(times, [1, 2, 3].map(|second| Some(1_767_261_600 + second)), "{fault:?}");
+        assert_eq!(teams["2"].submitters[0].sid.as_deref(), Some("007"), "{fault:?}");
+    }
+}
+
+#[test]
+fn a_gradescope_record_never_gets_the_time_of_the_next() {
+    let record = |heading: &str, second| format!("{heading}\n  :created_at: 2026-01-01 10:00:0{second} Z\n");
+    for (heading, second_time) in [("'submission_2':", Some(1_767_261_602)), (" submission_2:", None), ("other:", None)]
+    {
+        let text = record("submission_1:", 1) + "  :status: x\n" + &record(heading, 2);
+        let teams = gradescope::teams(text.as_bytes()).unwrap();
+        let times = ["1", "2"].map(|number| teams.get(number)?.submitted_at);
+        assert_eq!(times, [Some(1_767_261_601), second_time], "{heading}");
+    }
+}
+
 #[test]
 fn a_bad_entry_in_a_download_affects_only_its_student() {
     let download = stored(&[
