@@ -1,14 +1,24 @@
 //! Reads what has been graded in an output folder, including the grades that later ones have superseded.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use crate::grade::Assignment;
 use crate::journal::{self, Entry, Limits};
+use crate::status::Status;
 use crate::submission::{Identity, Origin};
 
 /// The records from all journals in a folder.
-pub(super) struct History(Vec<Record>);
+#[derive(Default)]
+pub(super) struct History {
+    records: Vec<Record>,
+    /// The positions in `records` for each of the [marks](Identity::marks) of their authors.
+    by_mark: BTreeMap<(&'static str, String), Vec<usize>>,
+    /// The keys that the latest command of any shard was given, whether or not they have been graded yet.
+    class: BTreeSet<String>,
+    /// True if some student's report shows secret seeds.
+    pub(super) has_revealed_seeds: bool,
+}
 
 /// The facts about one grade that matter for regrading.
 pub(super) struct Record {
@@ -21,7 +31,6 @@ pub(super) struct Record {
     was_read: bool,
     has_full_points: bool,
     pub(super) is_final: bool,
-    pub(super) has_secret_seeds: bool,
     /// True if this is the student's latest grade in its journal.
     pub(super) is_current: bool,
     /// True if the student still belonged to this journal's shard when that shard was last graded.
@@ -30,7 +39,7 @@ pub(super) struct Record {
 
 impl History {
     pub(super) fn read(out: &Path) -> Result<Self, String> {
-        let mut records = Vec::new();
+        let mut all = Self::default();
         for (_, path) in if out.is_dir() { journal::find(out)? } else { Vec::new() } {
             let journal::Contents { header: Some(header), history, .. } = journal::read(&path)? else { continue };
             let own_keys = BTreeSet::from_iter(header.own_keys());
@@ -38,17 +47,29 @@ impl History {
             for entry in history.iter().rev() {
                 let marks = entry.grade.submission.marks();
                 let is_in_own_shard = own_keys.contains(&entry.grade.submission.key);
-                records.push(Record::new(entry, &header.assignment, marks.is_disjoint(&seen), is_in_own_shard));
+                for (kind, mark) in &marks {
+                    all.by_mark.entry((kind, mark.to_string())).or_default().push(all.records.len());
+                }
+                all.records.push(Record::new(entry, &header.assignment, marks.is_disjoint(&seen), is_in_own_shard));
                 seen.extend(marks);
+                let has_run = !entry.grade.status.is_unread() && entry.grade.status != Status::MachineFault;
+                all.has_revealed_seeds |= has_run && header.assignment.first_seed != 0;
             }
+            all.class.extend(header.class);
         }
-        Ok(Self(records))
+        Ok(all)
     }
 
     /// Returns a student's records. The key is not enough to find them, since Gradescope numbers each submission.
     pub(super) fn of(&self, identity: &Identity) -> Vec<&Record> {
-        let marks = identity.marks();
-        self.0.iter().filter(|record| !record.identity.marks().is_disjoint(&marks)).collect()
+        let marks = identity.marks().into_iter();
+        let positions = marks.filter_map(|(kind, mark)| self.by_mark.get(&(kind, mark.to_owned()))).flatten();
+        BTreeSet::from_iter(positions).into_iter().map(|&position| &self.records[position]).collect()
+    }
+
+    /// Returns true if an earlier command was given this submission. It may have been interrupted, or another shard's.
+    pub(super) fn expects(&self, identity: &Identity) -> bool {
+        self.class.contains(&identity.key)
     }
 }
 
@@ -62,7 +83,6 @@ impl Record {
             was_read: !entry.grade.status.is_unread(),
             has_full_points: assignment.is_full(&entry.grade),
             is_final: !entry.grade.is_open(),
-            has_secret_seeds: assignment.first_seed != 0,
             is_current,
             is_in_own_shard,
         }

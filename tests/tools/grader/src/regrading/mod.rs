@@ -17,11 +17,15 @@ use self::history::{History, Record};
 use crate::journal::Limits;
 use crate::submission::{Reader, Submission};
 
+/// The next step for an upload whose author may know the seeds.
+const NEW_SEEDS: &str = "to grade on new seeds, choose a new --out and do not reuse the secret; if the reports have not \
+     been returned, pass --same-seeds";
+
 /// The flags that confirm a doubtful regrading.
 #[derive(Args, Debug, Default)]
 #[command(next_help_heading = "Regrading")]
 pub(crate) struct RegradeOptions {
-    /// Grade resubmissions on this folder's secret seeds, although the earlier reports reveal them
+    /// Grade late submissions and resubmissions on this folder's secret seeds, although the earlier reports reveal them
     #[arg(long)]
     pub(crate) same_seeds: bool,
     /// Grade what the command specifies, even if a repair, an upload or a limit appears to be out of date
@@ -38,6 +42,7 @@ enum Doubt {
     OlderUpload,
     LowerLimits,
     Resubmission,
+    LateSubmission,
 }
 
 /// The parts of a `lab grade` command that determine what is regraded.
@@ -54,14 +59,11 @@ impl Regrading<'_> {
         let history = History::read(out)?;
         let mut keys = BTreeMap::<Doubt, Vec<&str>>::new();
         for submission in submissions {
-            for doubt in self.doubts(submission, &history.of(&submission.identity)) {
+            for doubt in self.doubts(submission, &history) {
                 keys.entry(doubt).or_default().push(&submission.identity.key);
             }
         }
-        keys.retain(|doubt, _| match doubt {
-            Doubt::Resubmission => !self.options.same_seeds,
-            _ => !self.options.as_given,
-        });
+        keys.retain(|doubt, _| if doubt.is_about_seeds() { !self.options.same_seeds } else { !self.options.as_given });
         if keys.is_empty() {
             return Ok(());
         }
@@ -72,13 +74,20 @@ impl Regrading<'_> {
         Err(String::from_iter(paragraphs) + "nothing was graded")
     }
 
-    fn doubts(&self, submission: &Submission, records: &[&Record]) -> Vec<Doubt> {
+    fn doubts(&self, submission: &Submission, history: &History) -> Vec<Doubt> {
+        let records = &history.of(&submission.identity);
         let is_newer = |other: &Submission| submission.seems_older_than(other) && self.differ(submission, other);
         let about_choice = match submission.repaired() {
             Some(upload) => self.is_old_repair(submission, upload, records).then_some(Doubt::OldRepair),
             None => submission.replaced.iter().any(is_newer).then_some(Doubt::OlderDownload),
         };
-        about_choice.into_iter().chain(self.doubt_about_change(submission, records)).collect()
+        let is_late = records.is_empty() && !history.expects(&submission.identity);
+        let about_change =
+            if is_late { Some(Doubt::LateSubmission) } else { self.doubt_about_change(submission, records) };
+        // Any report reveals the seeds to the whole class, so it does not matter whose it is.
+        let are_seeds_known = self.has_secret_seeds && history.has_revealed_seeds;
+        let applies = |doubt: &Doubt| are_seeds_known || !doubt.is_about_seeds();
+        about_choice.into_iter().chain(about_change).filter(applies).collect()
     }
 
     /// Returns true if `repair` may have been made from an earlier submission than `upload`, which it replaces.
@@ -116,7 +125,7 @@ impl Regrading<'_> {
             Some(Doubt::OmittedRepair)
         } else if current.iter().any(|record| record.is_newer_than(&submission.identity)) {
             Some(Doubt::OlderUpload)
-        } else if self.has_secret_seeds && current.iter().any(|record| record.is_final && record.has_secret_seeds) {
+        } else if current.iter().any(|record| record.is_final) || self.reader.read(submission).is_ok() {
             Some(Doubt::Resubmission)
         } else {
             None
@@ -129,6 +138,11 @@ impl Regrading<'_> {
 }
 
 impl Doubt {
+    /// Returns true if the doubt is that the student may have known the seeds.
+    fn is_about_seeds(self) -> bool {
+        matches!(self, Self::Resubmission | Self::LateSubmission)
+    }
+
     /// Returns the problem and the next step.
     fn words(self) -> (&'static str, &'static str) {
         match self {
@@ -152,11 +166,10 @@ impl Doubt {
                 "a submission would be regraded with lower limits than before",
                 "repeat the earlier --time-limit and --memory, or pass --as-given to use the lower limits",
             ),
-            Self::Resubmission => (
-                "a submission has changed since its final grade, whose report reveals the secret seeds",
-                "to grade on new seeds, choose a new --out and do not reuse the secret; if the reports have not been \
-                 returned, pass --same-seeds",
-            ),
+            Self::Resubmission => {
+                ("a submission has changed, and the earlier reports reveal the secret seeds", NEW_SEEDS)
+            }
+            Self::LateSubmission => ("a submission is new, and the earlier reports reveal the secret seeds", NEW_SEEDS),
         }
     }
 }

@@ -103,8 +103,7 @@ impl Desk {
     fn doubts_under(&self, names: &str, limits: Limits) -> Vec<Doubt> {
         let options = &RegradeOptions::default();
         let regrading = Regrading { reader: &self.reader, limits, has_secret_seeds: self.first_seed != 0, options };
-        let submission = self.find(names);
-        regrading.doubts(&submission, &History::read(self.folder.path()).unwrap().of(&submission.identity))
+        regrading.doubts(&self.find(names), &History::read(self.folder.path()).unwrap())
     }
 
     fn doubts(&self, names: &str) -> Vec<Doubt> {
@@ -113,12 +112,13 @@ impl Desk {
 }
 
 #[test]
-fn a_resubmission_is_doubted_only_after_a_final_grade_on_secret_seeds() {
+fn a_resubmission_is_doubted_only_after_a_report_shows_secret_seeds() {
     for uploads in UPLOADS {
         for (first_seed, status, expected) in [
             (7, Status::Graded, &[Doubt::Resubmission][..]),
             (7, Status::DoesNotCompile, &[Doubt::Resubmission]),
-            (7, Status::Stopped, &[]),
+            (7, Status::Stopped, &[Doubt::Resubmission]),
+            (7, Status::Empty, &[]),
             (7, Status::MachineFault, &[]),
             (0, Status::Graded, &[]),
         ] {

@@ -14,6 +14,23 @@ use super::upload::Upload;
 /// The maximum number of entries, including hidden ones, that `only_entry` reads from a folder.
 const ENTRIES_MAX: usize = 16;
 
+/// A platform, and the identifiers of a student or team on it.
+type Owner = (&'static str, BTreeSet<String>);
+
+/// A way in which a repair can refer to the submission that it replaces.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Reference {
+    Key(String),
+    LowercaseName(String),
+    Owner(Owner),
+}
+
+/// The submissions from platforms. Those that have been repaired are `None`.
+struct Originals {
+    submissions: Vec<Option<Submission>>,
+    positions: BTreeMap<Reference, Vec<usize>>,
+}
+
 /// Returns the submissions to grade. The downloads in `submissions` must be in command-line order.
 pub(super) fn apply(submissions: Vec<Submission>) -> Vec<Submission> {
     let (plain, of_platforms): (Vec<_>, Vec<_>) =
@@ -29,23 +46,20 @@ pub(super) fn apply(submissions: Vec<Submission>) -> Vec<Submission> {
         by_owner.insert(owner, winner);
     }
 
-    let mut open = Vec::from_iter(by_owner.into_values());
+    let mut open = Originals::new(by_owner.into_values());
     let mut settled = Vec::new();
     for repair in plain {
-        settled.push(match repaired_by(&repair, &open) {
-            Some(position) => {
-                let original = open.swap_remove(position);
-                superseding(Submission { identity: original.identity.clone(), ..repair }, original, true)
-            }
+        settled.push(match open.take_repaired_by(&repair) {
+            Some(original) => superseding(Submission { identity: original.identity.clone(), ..repair }, original, true),
             None => repair,
         });
     }
-    settled.extend(open);
+    settled.extend(open.submissions.into_iter().flatten());
     settled
 }
 
 /// Returns a key that is shared by all submissions from the same student or team.
-fn owner(identity: &Identity) -> (&'static str, BTreeSet<String>) {
+fn owner(identity: &Identity) -> Owner {
     let key = || BTreeSet::from([identity.key.clone()]);
     match &identity.account {
         Account::Canvas { id: Some(id) } => ("Canvas", [id.clone()].into()),
@@ -79,22 +93,37 @@ fn superseding(mut winner: Submission, mut loser: Submission, is_repair: bool) -
     winner
 }
 
-/// Returns the index of the submission that the plain folder or archive `repair` is named after, if exactly one
-/// matches.
-fn repaired_by(repair: &Submission, submissions: &[Submission]) -> Option<usize> {
-    let Identity { key, name, .. } = &repair.identity;
-    // A Canvas file name may have been classified as a plain name because the other arguments were not from Canvas.
-    let of_canvas = repair.uploads.first().and_then(|upload| platform::canvas(&upload.name));
-    let canvas_owner = of_canvas.map(|parsed| owner(&parsed.identity));
-    let inner = repair.uploads.first().filter(|_| repair.is_named).and_then(only_entry);
-    let mut positions = (0..submissions.len()).filter(|&position| {
-        let other = &submissions[position].identity;
-        let has_name = other.name.to_lowercase() == name.to_lowercase() || canvas_owner == Some(owner(other));
-        other.key == *key
-            || inner.as_ref().is_some_and(|inner| inner.stem() == other.key)
-            || (repair.is_named && has_name)
-    });
-    positions.next().filter(|_| positions.next().is_none())
+impl Originals {
+    fn new(submissions: impl Iterator<Item = Submission>) -> Self {
+        let mut originals = Self { submissions: Vec::new(), positions: BTreeMap::new() };
+        for (position, submission) in submissions.enumerate() {
+            let identity = &submission.identity;
+            for reference in [
+                Reference::Key(identity.key.clone()),
+                Reference::LowercaseName(identity.name.to_lowercase()),
+                Reference::Owner(owner(identity)),
+            ] {
+                originals.positions.entry(reference).or_default().push(position);
+            }
+            originals.submissions.push(Some(submission));
+        }
+        originals
+    }
+
+    /// Removes the submission that the plain folder or archive `repair` is named after, if exactly one matches.
+    fn take_repaired_by(&mut self, repair: &Submission) -> Option<Submission> {
+        let mut references = vec![Reference::Key(repair.identity.key.clone())];
+        if let Some(upload) = repair.uploads.first().filter(|_| repair.is_named) {
+            references.push(Reference::LowercaseName(repair.identity.name.to_lowercase()));
+            references.extend(only_entry(upload).map(|inner| Reference::Key(inner.stem().to_owned())));
+            // A Canvas file name counts as a plain name if the other arguments were not from Canvas.
+            references.extend(platform::canvas(&upload.name).map(|name| Reference::Owner(owner(&name.identity))));
+        }
+        let positions = references.iter().filter_map(|reference| self.positions.get(reference)).flatten();
+        let mut open = positions.copied().filter(|&position| self.submissions[position].is_some());
+        let position = open.next().filter(|&first| open.all(|other| other == first))?;
+        self.submissions[position].take()
+    }
 }
 
 /// Returns a folder's only entry. When there are several arguments, a folder that contains one repaired submission is

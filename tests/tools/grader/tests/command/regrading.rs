@@ -79,6 +79,40 @@ fn a_slurm_kit_is_not_written_for_a_resubmission() {
 }
 
 #[test]
+fn a_first_submission_is_not_graded_on_the_seeds_that_classmates_have_seen() {
+    for flags in ["", " --shard 1/2", " --kit slurm --shards 1"] {
+        let desk = Desk::new();
+        let account = CANVAS.replace("11", "12");
+        let journal = if flags.contains("1/2") { "grades/shard-2-of-2.ndjson" } else { JOURNAL };
+        desk.write(journal, stored_journal("bob-12", &account, "null", "d"));
+        desk.write("short", "raft");
+        download(&desk, 1001, &raft("tuned"));
+        assert_stops(&desk, &format!("canvas.zip{flags}"), "--same-seeds");
+    }
+}
+
+#[test]
+fn an_upload_that_replaces_an_empty_one_is_not_graded_on_revealed_seeds() {
+    let desk = desk_with_grade(&Files::new());
+    let classmate = stored_journal("bob-12", &CANVAS.replace("11", "12"), "null", "d");
+    desk.write(JOURNAL, classmate + &desk.read(JOURNAL).replace("\"graded\"", "\"empty\""));
+    download(&desk, 1001, &raft("tuned"));
+    assert_stops(&desk, "canvas.zip", "--same-seeds");
+}
+
+#[test]
+fn a_student_whose_turn_has_not_come_or_whose_seeds_are_public_is_graded() {
+    let journal = stored_journal("bob-12", &CANVAS.replace("11", "12"), "null", "d");
+    let interrupted = journal.replace(r#"["bob-12"]"#, r#"["ada-11","bob-12"]"#).replace("\"finished\"", "");
+    for journal in [interrupted, journal.replace("\"first_seed\":7", "\"first_seed\":0")] {
+        let desk = desk_with_grade(&Files::new());
+        desk.write(JOURNAL, journal);
+        download(&desk, 1001, &raft("punctual"));
+        assert!(error(&desk, "canvas.zip").contains("could be guessed"));
+    }
+}
+
+#[test]
 #[ignore = "builds the framework"]
 fn a_repair_holds_until_the_student_resubmits() {
     const FLAGS: &str = "--parts 2a --seeds 1";
