@@ -2,7 +2,8 @@
 //!
 //! `lab starter my-raft` creates a workspace. The `grader` feature, which is disabled for students, adds `lab package`
 //! for creating packages and `lab grade` for grading a class. All other commands go to the current
-//! workspace's own programs, in the same way as with `cargo lab`.
+//! workspace's own programs, in the same way as with `cargo lab`. With the grader, that workspace may be a submission,
+//! so questions such as `--version` do not go to it.
 //!
 //! Boundary: this crate only dispatches commands. It contains neither lab tests nor student code.
 
@@ -16,6 +17,8 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use clap::{CommandFactory, Parser, Subcommand};
+#[cfg(feature = "grader")]
+use grader::may_build_workspace;
 use plumbing::build_progress::{continue_in, output_with_progress};
 use plumbing::cargo::Program;
 use plumbing::{commands, launch};
@@ -57,6 +60,12 @@ fn main() -> ExitCode {
     let done = match workspace_around(&std::env::current_dir().unwrap_or_default()) {
         workspace if launch::asks_for_commands(&words) => print_help(workspace.as_deref(), &words),
         Some(workspace) if is_for_workspace(&words) => start(&workspace, &words),
+        Some(_) if let Some(topic) = topic_without_build(&words) => {
+            eprintln!("note: {}", missing_command::not_built(&format!("{} --help", topic.name)));
+            // A reader such as `head` may close the pipe.
+            let _ = writeln!(std::io::stdout(), "{}", topic.summary);
+            Ok(ExitCode::SUCCESS)
+        }
         workspace => execute(Arguments::parse().verb, workspace.as_deref()),
     };
     done.unwrap_or_else(|message| {
@@ -85,13 +94,24 @@ fn print_help(workspace: Option<&Path>, words: &[OsString]) -> ! {
 /// Only that binary knows the workspace's version and command flags, and can report on sweeps.
 fn is_for_workspace(words: &[OsString]) -> bool {
     let word = |position: usize| words.get(position).map(|word| word.to_string_lossy());
-    match word(0).as_deref() {
-        Some("--version" | "-V") => true,
-        Some("help") => word(1).is_some_and(|verb| !["starter", "package", "grade"].contains(&&*verb)),
-        #[cfg(feature = "grader")]
-        Some("report") => !grader::is_class_report(&words[1..]),
-        _ => false,
-    }
+    may_build_workspace(words)
+        && match word(0).as_deref() {
+            Some("--version" | "-V" | "report") => true,
+            Some("help") => word(1).is_some_and(|verb| !["starter", "package", "grade"].contains(&&*verb)),
+            _ => false,
+        }
+}
+
+/// Without the grader, `lab` belongs to a student, who trusts the workspace.
+#[cfg(not(feature = "grader"))]
+fn may_build_workspace(_: &[OsString]) -> bool {
+    true
+}
+
+/// Returns the workspace's command that `words` ask for help with, if that workspace must not be built.
+fn topic_without_build(words: &[OsString]) -> Option<&'static commands::Subcommand> {
+    let topic = launch::help_topic(words).filter(|_| !may_build_workspace(words))?;
+    Arguments::command().find_subcommand(topic.name).is_none().then_some(topic)
 }
 
 fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
@@ -109,7 +129,14 @@ fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
         Verb::Grade(grade) => grade.execute(grader::Installation::Embedded(&carried)),
         #[cfg(feature = "grader")]
         Verb::Report(report) => report.execute(),
-        Verb::Other(words) => start(missing_command::workspace_for(&words[0].to_string_lossy(), workspace)?, &words),
+        Verb::Other(words) => {
+            let verb = words[0].to_string_lossy();
+            let workspace = missing_command::workspace_for(&verb, workspace)?;
+            if !may_build_workspace(&words) {
+                return Err(missing_command::not_forwarded(&verb));
+            }
+            start(workspace, &words)
+        }
     }
 }
 

@@ -27,6 +27,23 @@ pub(crate) fn workspace_for<'a>(verb: &str, workspace: Option<&'a Path>) -> Resu
         (Some(_), None) => {
             Err(format!("`lab {verb}` must be run inside a workspace; to create one, run: lab starter my-raft"))
         }
-        (None, None) => Err(format!("unknown command `{verb}`; to list the commands, run: lab --help")),
+        (None, None) => Err(unknown(verb)),
     }
+}
+
+/// Returns the error for a command that a `lab` with the grader does not forward.
+pub(crate) fn not_forwarded(verb: &str) -> String {
+    if commands::find(verb).is_some() { not_built(verb) } else { unknown(verb) }
+}
+
+/// Explains why a `lab` with the grader does not answer the question `command`.
+pub(crate) fn not_built(command: &str) -> String {
+    format!(
+        "this `lab` includes the grader, so it does not build a workspace to answer a question: the workspace may be a \
+         submission\nin your own workspace, run: cargo lab {command}"
+    )
+}
+
+fn unknown(verb: &str) -> String {
+    format!("unknown command `{verb}`; to list the commands, run: lab --help")
 }

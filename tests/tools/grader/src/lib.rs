@@ -15,7 +15,7 @@
 //! | `grade` | Defines the types for assignments and grades |
 //! | `submission` | Finds the submissions and reads their sources |
 //! | `workspace`, `installation` | Load the workspace that defines the tests and points |
-//! | `separation`, `regrading` | Reject a command that would trust a submission, or might regrade one wrongly |
+//! | `separation`, `forwarding`, `regrading` | Reject a command that would trust a submission, or might regrade one wrongly |
 //! | `framework` | Builds that workspace once, and records how cargo compiles the student crates |
 //! | `sandbox` | Runs a program in isolation, with resource limits |
 //! | `program` | Compiles one submission, and starts its supervisor and worker |
@@ -40,6 +40,7 @@ mod class;
 mod compiler_notes;
 mod denials;
 mod files;
+mod forwarding;
 mod framework;
 mod grade;
 mod grade_command;
@@ -67,9 +68,10 @@ use std::process::ExitCode;
 #[cfg(feature = "default")]
 use workspace_features as _;
 
+pub use self::forwarding::may_build_workspace;
 pub use self::grade_command::GradeArguments;
 pub use self::installation::Installation;
-pub use self::report_command::{ReportArguments, is_class_report};
+pub use self::report_command::ReportArguments;
 
 /// If the grader started this process as a helper, runs the helper and returns its exit code. Any program that provides
 /// `lab grade` must call this function first.

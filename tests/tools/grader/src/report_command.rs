@@ -2,7 +2,6 @@
 //! the results.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -27,13 +26,6 @@ pub struct ReportArguments {
     folders: Vec<PathBuf>,
     #[command(flatten)]
     results: ResultOptions,
-}
-
-/// Returns true if these `lab report` arguments name output folders of `lab grade`, as opposed to sweeps.
-pub fn is_class_report(words: &[OsString]) -> bool {
-    // A mistyped folder must not make `lab` build the surrounding workspace, which may be a student's.
-    let is_class_flag = |word: &str| ["--sheet", "--column", "--due"].iter().any(|flag| word.starts_with(flag));
-    words.iter().any(|word| Path::new(word).is_dir() || word.to_str().is_some_and(is_class_flag))
 }
 
 struct ShardGrades<'a> {
@@ -154,15 +146,4 @@ fn choose(found: Vec<ShardGrades>) -> Result<Vec<ShardGrades>, String> {
         "{}\nno results were written; use `lab grade --shard I/N` to start or resume a shard",
         faults.join("\n")
     ))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_mistyped_folder_with_a_sheet_is_not_taken_for_a_sweep() {
-        assert!(is_class_report(&["no-such-folder".into(), "--sheet=gradebook.csv".into()]));
-        assert!(!is_class_report(&["no-such-file".into(), "--json".into()]));
-    }
 }

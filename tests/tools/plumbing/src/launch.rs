@@ -27,6 +27,11 @@ pub fn asks_for_commands(words: &[OsString]) -> bool {
     words == ["help"] || words.first().is_none_or(|word| word == "--help" || word == "-h")
 }
 
+/// Returns true if `words` are a question.
+pub fn is_question(words: &[OsString]) -> bool {
+    help_topic(words).is_some() || words.first().is_some_and(|word| QUESTIONS.iter().any(|name| word == name))
+}
+
 /// Returns the program that takes the command in `words`. Two programs start without the student's code. `lab` takes all
 /// other commands, and forwards or rejects those that are not its own.
 pub fn program_for(words: &[OsString]) -> Program {
@@ -83,8 +88,7 @@ fn answer_without_build(
     let topic = help_topic(words);
     // A failed build leaves the previous executable in place.
     let last_build = Some(program.executable_in(built)).filter(|file| file.is_file());
-    let is_question = words.first().is_some_and(|word| QUESTIONS.iter().any(|name| word == name));
-    let is_answerable = topic.is_some() || is_question && last_build.is_some();
+    let is_answerable = topic.is_some() || is_question(words) && last_build.is_some();
     if !is_answerable {
         return None;
     }
@@ -108,7 +112,7 @@ fn answer_without_build(
 }
 
 /// If `words` request help for a command, as in `run 2a --help` or `help run`, returns that command.
-fn help_topic(words: &[OsString]) -> Option<&'static Subcommand> {
+pub fn help_topic(words: &[OsString]) -> Option<&'static Subcommand> {
     let has_flag = words.iter().take_while(|word| *word != "--").any(|word| word == "--help" || word == "-h");
     match words {
         [first, name] if first == "help" => commands::find(name.to_str()?),
