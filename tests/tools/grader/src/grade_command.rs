@@ -130,9 +130,12 @@ impl GradeArguments {
         if shard == Shard::WHOLE {
             files::print(&self.results.write(&self.out, assignment, &grades)?)?;
         } else {
-            let out = shlex::try_quote(&self.out.to_string_lossy()).unwrap_or_default().into_owned();
+            // A shard writes no results, so the folder does not remember its flags.
+            let words = [self.out.clone().into_os_string()].into_iter().chain(self.results.arguments()?);
+            let words = Vec::from_iter(words.map(|word| word.to_string_lossy().into_owned()));
+            let arguments = shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
             files::print(&format!(
-                "shard {shard} finished; once all shards have finished, merge them with: lab report {out}\n"
+                "shard {shard} finished; once all shards have finished, merge them with: lab report {arguments}\n"
             ))?;
         }
         Ok(exit_code(&grades))
@@ -153,6 +156,8 @@ impl GradeArguments {
     fn find_submissions(&self, workspace: &Workspace, parts: &[Part]) -> Result<Vec<Submission>, String> {
         let reader = &workspace.reader(parts);
         let submissions = submission::find(&self.submissions, &reader.crates)?;
+        let class = Vec::from_iter(submissions.iter().map(|submission| &submission.identity));
+        self.results.check_new_class(&self.out, &class)?;
         let regrading =
             Regrading { reader, limits: self.limits(), has_secret_seeds: !self.public, options: &self.regrade };
         regrading.check(&submissions, &self.out)?;

@@ -18,7 +18,7 @@ use crate::results::{self, ResultOptions};
 /// Merge the shards from `lab grade` and write the results for the whole class.
 ///
 /// Nothing is regraded, so you can also use this command to fill in a different --sheet. Inside a workspace, you can
-/// pass files or sweep numbers instead to merge sweeps from `lab run`.
+/// pass .ndjson files or sweep numbers instead to merge sweeps from `lab run`, which builds the workspace.
 #[derive(Args, Debug)]
 pub struct ReportArguments {
     /// Output folders from `lab grade`; the merged results are written to the first one
@@ -44,13 +44,13 @@ impl ReportArguments {
     /// because an instructor could import a partial class without noticing.
     pub fn execute(self) -> Result<ExitCode, String> {
         let out = &self.folders[0];
-        self.results.check(out)?;
         let mut found = Vec::new();
         for folder in &self.folders {
-            let journals = journal::find(folder)?;
+            let journals = if folder.is_file() { Vec::new() } else { journal::find(folder)? };
             if journals.is_empty() {
                 return Err(format!(
-                    "{} contains no grades; specify the output folder of `lab grade`",
+                    "{} contains no grades; specify the output folder of `lab grade`, or merge sweeps with `cargo lab \
+                     report`",
                     folder.display()
                 ));
             }
@@ -59,11 +59,12 @@ impl ReportArguments {
             }
         }
         let shards = choose(found)?;
+        let mut grades = Vec::from_iter(shards.iter().flat_map(|shard| shard.grades.iter().cloned()));
+        grades.sort_by(|a, b| a.submission.key.cmp(&b.submission.key));
+        self.results.check_graded_class(out, &Vec::from_iter(grades.iter().map(|grade| &grade.submission)))?;
         for shard in shards.iter().filter(|shard| shard.folder.canonicalize().ok() != out.canonicalize().ok()) {
             shard.copy_to(out)?;
         }
-        let mut grades = Vec::from_iter(shards.iter().flat_map(|shard| shard.grades.iter().cloned()));
-        grades.sort_by(|a, b| a.submission.key.cmp(&b.submission.key));
         files::print(&self.results.write(out, &shards[0].header.assignment, &grades)?)?;
         Ok(exit_code(&grades))
     }

@@ -5,8 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use super::import::{Import, Platform, Roster, Student};
-use super::{sheet, text};
+use super::import::{Platform, Roster, Student};
+use super::sheet::{self, Table};
+use super::{number, text};
 use crate::grade::{Assignment, Grade};
 use crate::submission::Account;
 
@@ -29,8 +30,9 @@ const TOTALS: [&str; 8] = [
     "Override Grade",
 ];
 
-/// Returns the import file for the submissions that came from a Canvas download, if there are any.
-pub(super) fn from_download(assignment: &Assignment, grades: &[Grade], title: Option<&str>) -> Option<Import> {
+/// Returns the authors of the submissions that came from a Canvas download, if there are any. `title` is the column of
+/// the folder's earlier import file.
+pub(super) fn from_download(assignment: &Assignment, grades: &[Grade], title: Option<&str>) -> Option<Roster> {
     let mut names = BTreeMap::new();
     let mut is_from_canvas = false;
     for grade in grades {
@@ -40,14 +42,15 @@ pub(super) fn from_download(assignment: &Assignment, grades: &[Grade], title: Op
         }
     }
     let parts = Vec::from_iter(assignment.parts.iter().map(|part| part.name.to_uppercase()));
-    let roster = Roster {
+    // Canvas would put the unscaled scores in an existing assignment with this title, so choose an unlikely one.
+    let new_title = format!("Lab {} (out of {})", parts.join(" "), assignment.of());
+    is_from_canvas.then(|| Roster {
         platform: Platform::Canvas,
         headings: HEADINGS.map(String::from).into(),
-        column: title.map_or(format!("Lab {}", parts.join(" ")), String::from),
+        column: title.map_or(new_title, String::from),
         maximum: None,
         students: names.into_iter().map(|(id, name)| student(id, name, "")).collect(),
-    };
-    is_from_canvas.then(|| roster.fill_in(assignment, grades))
+    })
 }
 
 /// Fails if the importer would ignore a column with this heading.
@@ -62,19 +65,20 @@ pub(super) fn check_title(title: &str) -> Result<(), String> {
 }
 
 /// Parses a gradebook. Returns `None` if the rows are not a Canvas gradebook.
-pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<Roster, String>> {
-    let (first, id, section) = rows.iter().enumerate().find_map(|(index, row)| {
+pub(super) fn read(table: &Table, wanted: Option<&str>) -> Option<Result<Roster, String>> {
+    let (first, id, section) = table.rows.iter().enumerate().find_map(|(index, row)| {
         let find = |heading: &str| row.iter().position(|cell| cell.eq_ignore_ascii_case(heading));
         find("Student").or(find("LastName")).filter(|&name| name == 0)?;
         Some((index, find("ID")?, find("Section")?)).filter(|(_, id, section)| id < section)
     })?;
-    let (header, rows) = (&rows[first], &rows[first + 1..]);
+    let (header, rows) = (&table.rows[first], &table.rows[first + 1..]);
     Some(find_column(header, section, wanted).and_then(|column| {
-        let (mut maximum, mut students) = (None, Vec::new());
+        let mut maxima = Vec::new();
+        let mut students = Vec::new();
         for row in rows {
             let name = row[..id].join(", ");
             if row[id].is_empty() && row[0].contains(POINTS_POSSIBLE) {
-                maximum = sheet::number(&row[column]).filter(|&maximum| maximum > 0.0);
+                maxima.push(row[column].as_str());
             } else if let Some(number) = sheet::id(&row[id]) {
                 let (aliases, grade) = (row[id + 1..section].to_vec(), row[column].clone());
                 students.push(Student { aliases, grade, ..student(number, &name, &row[section]) });
@@ -89,10 +93,38 @@ pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<
         if students.is_empty() {
             return Err("the gradebook has no students; export it again without a filter".into());
         }
+        let scores = rows.iter().flat_map(|row| header.iter().zip(row).skip(section + 1));
+        let scores = scores.filter(|(heading, _)| title_and_id(heading).is_some()).map(|(_, cell)| cell);
+        let maximum = Some(maximum(&maxima, scores, table.separator)?);
         let headings = HEADINGS.map(String::from).into();
         // Escaping the heading with an apostrophe is safe, because Canvas finds the assignment by the ID at the end.
         Ok(Roster { platform: Platform::Canvas, headings, column: text::cell(&header[column]), maximum, students })
     }))
+}
+
+/// Parses the assignment's cell in the rows of maximum scores. The sheet's `scores` and `separator` show its locale.
+fn maximum<'a>(cells: &[&str], scores: impl Iterator<Item = &'a String>, separator: u8) -> Result<f64, String> {
+    let [cell] = cells else {
+        let count = cells.len();
+        return Err(format!(
+            "scaling the scores needs one \"{POINTS_POSSIBLE}\" row, but the gradebook has {count}; export it again"
+        ));
+    };
+    let mut decimal_separators = number::decimal_separators(scores);
+    // Canvas writes two decimals, and a spreadsheet program with a decimal comma does not separate cells with commas.
+    if decimal_separators.is_empty() && separator == b',' {
+        decimal_separators.push('.');
+    }
+    number::maximum(cell, &decimal_separators)
+        .map_err(|problem| format!("the assignment's {POINTS_POSSIBLE} {problem}"))
+}
+
+/// Returns true if two headings have the same ID or, unless both have one, the same title.
+pub(super) fn is_same_assignment(one: &str, other: &str) -> bool {
+    match (title_and_id(one), title_and_id(other)) {
+        (Some((_, id)), Some((_, other_id))) => id == other_id,
+        (split, other_split) => split.map_or(one, |(title, _)| title) == other_split.map_or(other, |(title, _)| title),
+    }
 }
 
 /// Splits the heading of an assignment's column, such as `Lab 2 (71)`.

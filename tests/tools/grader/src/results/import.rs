@@ -1,5 +1,4 @@
-//! Matches submissions to the students on a learning platform, and generates the grade file for that platform to
-//! import.
+//! Generates the grade file for a learning platform to import.
 //!
 //! The file contains rows only for students who receive a score. Canvas treats an empty cell as a request to delete the
 //! grade, whereas a missing row has no effect in either Canvas or Moodle. The accompanying notes list every student who
@@ -8,13 +7,16 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use unicode_normalization::UnicodeNormalization;
 
-use super::moodle_names::{self, Fit};
-use super::{canvas, moodle, sheet, text, worksheet_status};
+use super::exports::Exports;
+use super::worksheet_status::{self, States};
+use super::{canvas, moodle, number, sheet, text};
 use crate::grade::{Assignment, Grade};
 use crate::status::Status;
-use crate::submission::{Account, Identity};
+use crate::submission::Account;
+
+const ENTERED_GRADE: &str =
+    "Left out, because the sheet has a grade that this folder has not exported; to replace it, pass --replace-grades";
 
 /// The students on a platform, taken from the `--sheet` file or from the bulk download. Its fields are part of the
 /// format of the stored settings.
@@ -56,14 +58,18 @@ pub(super) struct Student {
 
 /// A grade file for a platform to import.
 pub(super) struct Import {
-    pub(super) file: &'static str,
+    pub(super) platform: Platform,
     pub(super) text: String,
+    /// True if the folder has exported scores for this assignment before.
+    pub(super) is_repeated: bool,
+    /// If it has, the same file with only the new and changed rows, unless there are none.
+    pub(super) update: Option<String>,
     /// Notes for the instructor about what the file includes and omits.
     pub(super) notes: Vec<String>,
 }
 
 /// A remark for the instructor, and the student or submission that it concerns.
-type Gap = (&'static str, String);
+pub(super) type Gap = (&'static str, String);
 
 impl Platform {
     /// Returns the name of the import file.
@@ -79,9 +85,10 @@ impl Roster {
     /// Parses a Canvas gradebook or a Moodle grading worksheet. `column` is the value of `--column`.
     pub(super) fn read(bytes: &[u8], column: Option<&str>) -> Result<Self, String> {
         let readings = sheet::readings(bytes)?;
-        let gradebook = readings.iter().find_map(|rows| canvas::read(rows, column));
+        let gradebook = readings.iter().find_map(|table| canvas::read(table, column));
         // With the wrong separator, a cell fragment can look like an identifier, so prefer a reading that has no error.
-        let worksheet = || readings.iter().filter_map(|rows| moodle::read(rows, column)).min_by_key(Result::is_err);
+        let worksheet =
+            || readings.iter().filter_map(|table| moodle::read(&table.rows, column)).min_by_key(Result::is_err);
         let roster = gradebook.or_else(worksheet).ok_or(
             "expected a Canvas gradebook (Grades > Export) or a Moodle grading worksheet (Download grading worksheet, \
              in the assignment), with at least one student and the columns in their original order; download the \
@@ -92,12 +99,6 @@ impl Roster {
             Some(student) => Err(format!("{} has two rows; remove one of them", student.label())),
             None => Ok(roster),
         }
-    }
-
-    /// Returns true if the score column contains any grade. Canvas's marks for exempt students are not grades.
-    pub(super) fn has_grades(&self) -> bool {
-        let is_grade = |cell: &str| !["", "EX", "N/A"].iter().any(|mark| cell.eq_ignore_ascii_case(mark));
-        self.students.iter().any(|student| is_grade(&student.grade))
     }
 
     /// Marks the grades whose submissions are late or unsubmitted according to the sheet.
@@ -113,7 +114,7 @@ impl Roster {
                 submission.is_late = submission.is_late.max(worksheet_status::is_late(&student.status));
                 let state = worksheet_status::state(&student.status);
                 let note = format!("The status in the worksheet is \"{state}\".");
-                if worksheet_status::is_unsubmitted(state, &states) && !notes.contains(&note) {
+                if states.is_unsubmitted(state) && !notes.contains(&note) {
                     notes.push(note);
                 }
             }
@@ -133,11 +134,20 @@ impl Roster {
         named
     }
 
-    /// Returns the import file, filled in with the scores from `grades`.
-    pub(super) fn fill_in(&self, assignment: &Assignment, grades: &[Grade]) -> Import {
+    /// Returns the import file, filled in with the scores from `grades`, and adds those to `exports`.
+    /// `replace_grades` is the flag of that name.
+    pub(super) fn fill_in(
+        &self,
+        assignment: &Assignment,
+        grades: &[Grade],
+        exports: &mut Exports,
+        replace_grades: bool,
+    ) -> Import {
+        let is_repeated = !exports.scores.is_empty();
         let (owners, mut gaps) = self.owners(grades);
         let states = self.states(&owners, grades);
         let mut rows = vec![Vec::from_iter(self.headings.iter().chain([&self.column]).cloned())];
+        let mut changed_rows = rows.clone();
         for (student, owned) in self.students.iter().zip(&owners) {
             let owned = Vec::from_iter(owned.iter().map(|&position| &grades[position]));
             let grade = match self.grade_of(student, &owned) {
@@ -148,10 +158,21 @@ impl Roster {
                 }
             };
             let points = self.scale(assignment.tenths(grade), assignment.of());
+            if exports.protects(student, points) {
+                if !replace_grades {
+                    gaps.push((ENTERED_GRADE, format!("{} has {}, not {points}", student.label(), student.grade)));
+                    continue;
+                }
+                exports.confirmed.insert(student.id.clone());
+            }
             // Both platforms accept a decimal point in every locale.
-            rows.push(student.cells.iter().cloned().chain([points.to_string()]).collect());
+            let row = Vec::from_iter(student.cells.iter().cloned().chain([points.to_string()]));
+            if exports.add(student, points) {
+                changed_rows.push(row.clone());
+            }
+            rows.push(row);
             let is_unsubmitted = matches!(grade.submission.account, Account::Moodle { .. })
-                && worksheet_status::is_unsubmitted(worksheet_status::state(&student.status), &states);
+                && states.is_unsubmitted(worksheet_status::state(&student.status));
             let is_graded = grade.status == Status::Graded;
             let remarks = [
                 (is_unsubmitted, "Imported, although the worksheet marks it as a draft or as not submitted"),
@@ -160,19 +181,25 @@ impl Roster {
                 (owned.len() > 1, "Imported from the student's only gradable submission"),
                 (grade.submission.is_late == Some(true), "Submitted late and imported without a penalty"),
                 (
-                    !student.grade.is_empty() && sheet::number(&student.grade) != Some(points),
+                    !student.grade.is_empty() && number::parse(&student.grade) != Some(points),
                     "The import replaces an earlier grade",
                 ),
             ];
             gaps.extend(remarks.into_iter().filter(|(holds, _)| *holds).map(|(_, remark)| (remark, student.label())));
         }
+        let notes = self.notes(assignment, rows.len() - 1, gaps);
+        let update = (is_repeated && changed_rows.len() > 1).then(|| text::csv(&changed_rows));
+        Import { platform: self.platform, text: text::csv(&rows), is_repeated, update, notes }
+    }
 
+    /// Describes an import file with `count` students.
+    fn notes(&self, assignment: &Assignment, count: usize, mut gaps: Vec<Gap>) -> Vec<String> {
         let file = self.platform.file();
         let team_note = match self.platform {
             Platform::Canvas => canvas::TEAM_NOTE,
             Platform::Moodle => moodle::TEAM_NOTE,
         };
-        let (students, of) = (text::count(rows.len() - 1, "student"), assignment.of());
+        let (students, of) = (text::count(count, "student"), assignment.of());
         let scale = match self.maximum {
             Some(maximum) if of > 0 && maximum != of as f64 => {
                 format!("scaled from {of} to the sheet's {maximum} points")
@@ -192,7 +219,7 @@ impl Roster {
         } else if self.students.iter().all(|student| student.status.is_empty()) {
             notes.push(format!("  {}", moodle::STATUS_NOTE));
         }
-        Import { file, text: text::csv(&rows), notes }
+        notes
     }
 
     /// Selects a student's grade from their submissions in `owned`, or returns the reason why they get no grade.
@@ -219,77 +246,10 @@ impl Roster {
     }
 
     /// Returns the submission state of each student who has a Moodle submission.
-    fn states(&self, owners: &[Vec<usize>], grades: &[Grade]) -> Vec<&str> {
+    fn states(&self, owners: &[Vec<usize>], grades: &[Grade]) -> States<'_> {
         let is_from_moodle = |position: &usize| matches!(grades[*position].submission.account, Account::Moodle { .. });
         let students = self.students.iter().zip(owners).filter(|(_, owned)| owned.iter().any(is_from_moodle));
-        students.map(|(student, _)| worksheet_status::state(&student.status)).collect()
-    }
-
-    /// Returns the indexes of each student's grades, along with the submissions and team members that could not be
-    /// reliably matched to a row.
-    fn owners(&self, grades: &[Grade]) -> (Vec<Vec<usize>>, Vec<Gap>) {
-        let aliases = Vec::from_iter(self.students.iter().map(|student| {
-            BTreeSet::from_iter(student.aliases.iter().chain([&student.name]).map(|alias| comparable(alias)))
-        }));
-        let mut owners = vec![Vec::new(); self.students.len()];
-        let mut gaps = Vec::new();
-        for (position, grade) in grades.iter().enumerate() {
-            let mut all = BTreeSet::new();
-            for (who, fit) in self.rows_of(&grade.submission, &aliases) {
-                match fit {
-                    Fit::Rows(rows) if rows.is_empty() => {
-                        gaps.push(("Could not be matched to exactly one student; enter the score manually", who));
-                    }
-                    Fit::Rows(rows) => all.extend(rows),
-                    Fit::Doubtful(row) => {
-                        let pair = format!("{who} for {}", self.students[row].label());
-                        gaps.push(("Matched by participant number, although the name differs", pair));
-                        all.insert(row);
-                    }
-                    Fit::SeveralGroups => gaps.push(("Matches more than one group; enter the score manually", who)),
-                }
-            }
-            all.into_iter().for_each(|row| owners[row].push(position));
-        }
-        (owners, gaps)
-    }
-
-    /// Returns the matching rows for each author of a submission. `aliases` contains each student's normalized names.
-    fn rows_of(&self, submission: &Identity, aliases: &[BTreeSet<String>]) -> Vec<(String, Fit)> {
-        let with_id = |id: &str| {
-            let id = sheet::id(id).unwrap_or(id);
-            self.students.iter().position(|student| student.id == id)
-        };
-        let with_alias = |alias: &str| {
-            let alias = comparable(alias);
-            let mut rows = (0..aliases.len()).filter(|&row| !alias.is_empty() && aliases[row].contains(&alias));
-            rows.next().filter(|_| rows.next().is_none())
-        };
-        let rows = match (&submission.account, self.platform) {
-            (Account::Gradescope { submitters }, _) if !submitters.is_empty() => {
-                let rows = submitters.iter().map(|member| {
-                    let row = member.email.iter().chain(&member.sid).find_map(|alias| with_alias(alias));
-                    (format!("{} in {}", member.name, submission.key), Fit::Rows(Vec::from_iter(row)))
-                });
-                return rows.collect();
-            }
-            // In `team_101_41003_9001_lab.zip`, the student's ID is either 101 or 41003.
-            (Account::Canvas { .. }, Platform::Canvas)
-                if other_id(submission).is_some_and(|id| with_id(&id).is_some()) =>
-            {
-                Vec::new()
-            }
-            (Account::Canvas { id }, Platform::Canvas) => Vec::from_iter(id.as_deref().and_then(with_id)),
-            (Account::Moodle { participant }, Platform::Moodle) => {
-                return vec![(
-                    submission.key.clone(),
-                    moodle_names::fit(&submission.name, with_id(participant), &self.students),
-                )];
-            }
-            (Account::None, _) => Vec::from_iter(with_alias(&submission.name)),
-            _ => Vec::new(),
-        };
-        vec![(submission.key.clone(), Fit::Rows(rows))]
+        States::new(students.map(|(student, _)| student.status.as_str()))
     }
 
     /// Scales a score to the platform's maximum, rounding to two decimal places.
@@ -303,18 +263,7 @@ impl Roster {
 }
 
 impl Student {
-    fn label(&self) -> String {
+    pub(super) fn label(&self) -> String {
         format!("{} ({})", self.name, self.id).trim_start().to_owned()
     }
-}
-
-/// Returns the ID that a Canvas upload would belong to if its first number were the end of the student's name.
-fn other_id(submission: &Identity) -> Option<String> {
-    let attachment = submission.attachment.as_ref()?;
-    sheet::id(attachment.name.split_once('_')?.0).map(|_| attachment.id.to_string())
-}
-
-/// Normalizes a name, login or ID for comparison. NFC is needed because macOS may decompose accents in folder names.
-pub(super) fn comparable(alias: &str) -> String {
-    sheet::id(alias.trim()).unwrap_or(alias.trim()).to_lowercase().nfc().collect()
 }

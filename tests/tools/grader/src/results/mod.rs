@@ -7,12 +7,16 @@
 
 mod canvas;
 mod class_page;
+mod exports;
 mod feedback;
 mod import;
 mod json;
 mod junit;
+mod matching;
 mod moodle;
 mod moodle_names;
+mod number;
+mod options;
 mod settings;
 mod sheet;
 mod similarity;
@@ -23,56 +27,29 @@ mod tests;
 mod text;
 mod worksheet_status;
 
-use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 
-use clap::Args;
 use starter::Files;
 
-use self::import::{Import, Roster};
+use self::exports::{Exports, UpdateFiles};
+use self::import::{Import, Platform};
+pub(crate) use self::options::ResultOptions;
 use self::settings::{Settings, Sheet};
 use crate::class::STUDENTS;
 use crate::files;
 use crate::grade::{Assignment, Grade};
 use crate::status::Status;
 use crate::submission::Account;
-use crate::timestamp;
-
-/// The flags that control the result files. `lab grade` and `lab report` share them, and the output folder remembers
-/// them.
-#[derive(Args, Debug, Default)]
-pub(crate) struct ResultOptions {
-    /// Fill in this Canvas gradebook or Moodle grading worksheet (CSV), scaling scores to the assignment's maximum
-    #[arg(long, value_name = "FILE")]
-    pub(crate) sheet: Option<PathBuf>,
-    /// The column to put scores in: the assignment name in Canvas, or the grade column's heading in Moodle
-    #[arg(long, value_name = "NAME")]
-    pub(crate) column: Option<String>,
-    /// Mark Gradescope submissions as late after this deadline; include the time zone, as in "2026-12-19 23:59 -08:00"
-    #[arg(long, value_name = "TIME", value_parser = parse_due)]
-    pub(crate) due: Option<i64>,
-    /// The parsed sheet. It is cached because the file may be a pipe, which can be read only once.
-    #[arg(skip)]
-    roster: OnceLock<Result<Option<Roster>, String>>,
-}
 
 impl ResultOptions {
-    /// Checks the flags against the sheet and the folder `out`, so that errors are detected before grading starts.
-    pub(crate) fn check(&self, out: &Path) -> Result<(), String> {
-        self.settings(out).map(drop)
-    }
-
     /// Writes all result files into `out`, and returns the text for standard output.
     pub(crate) fn write(&self, out: &Path, assignment: &Assignment, grades: &[Grade]) -> Result<String, String> {
-        let settings = self.settings(out)?;
+        let mut settings = self.settings(out)?;
         let grades = &annotated(&settings, grades);
-        let (imports, import_advice) = imports(&settings, assignment, grades);
+        let (imports, import_advice) = imports(&mut settings, assignment, grades, self.replace_grades);
         let named = &settings.roster().map_or_else(|| grades.clone(), |roster| roster.with_full_names(grades));
         let mut table = table::text(assignment, named);
-        if grades.iter().any(|grade| grade.submission.submitted_at.is_some() && grade.submission.is_late.is_none()) {
-            table += "Gradescope exports do not include the deadline. Use --due to mark late submissions.\n";
-        }
+        table.extend(deadline_note(&settings, grades));
         table.extend(imports.iter().map(|import| format!("\n{}\n", import.notes.join("\n"))));
         table.extend(import_advice.map(|advice| format!("\n{advice}\n")));
         let (zips, zip_notes) = feedback::pack(out, grades)?;
@@ -87,11 +64,13 @@ impl ResultOptions {
             ("junit.xml", junit::text(assignment, named)),
             ("class.html", class_page::text(assignment, named, &import_notes)),
         ];
-        let texts = texts.into_iter().chain(imports.into_iter().map(|import| (import.file, import.text)));
+        let texts = texts.into_iter().chain(imports.iter().map(|import| (import.platform.file(), import.text.clone())));
         let mut results = Vec::from_iter(texts.map(|(name, text)| (name, text.into_bytes())));
         results.extend(zips.into_iter().map(|zip| (zip.file, zip.bytes)));
         let names = Vec::from_iter(results.iter().map(|(name, _)| *name));
         self.protect_inputs(out, &names)?;
+        // Once the settings record a score as exported, no later update file contains it, so those files come first.
+        let update_advice: String = imports.iter().map(|import| write_update(out, import)).collect::<Result<_, _>>()?;
         settings.write(out)?;
         for (name, bytes) in &results {
             files::replace(&out.join(name), bytes)?;
@@ -102,45 +81,13 @@ impl ResultOptions {
         if self.sheet.is_none() && settings.roster().is_some() {
             table += "The results use the sheet from an earlier command. To use a newer one, pass --sheet.\n";
         }
+        table += &update_advice;
         for name in [canvas::FILE, moodle::FILE, feedback::CANVAS_FILE, feedback::MOODLE_FILE] {
             if !names.contains(&name) && out.join(name).exists() {
                 table += &format!("{name} was not updated and is out of date; do not upload it.\n");
             }
         }
         Ok(table)
-    }
-
-    /// Returns the settings that `out` has stored, with the flags applied to them.
-    fn settings(&self, out: &Path) -> Result<Settings, String> {
-        let mut settings = Settings::read(out)?;
-        if let Some(roster) = self.roster()? {
-            if self.column.is_none() {
-                settings.check_unnamed(roster, out)?;
-            }
-            settings.sheet = Sheet::Stored(roster.clone());
-        } else if let Some((roster, column)) = settings.roster().zip(self.column.as_ref())
-            && !canvas::is_named(&roster.column, column)
-        {
-            return Err(format!(
-                "{} has used the column \"{}\" of a sheet; to change the column, pass --sheet as well",
-                out.display(),
-                text::line(&roster.column)
-            ));
-        }
-        settings.column = self.column.clone().or(settings.column);
-        settings.due = self.due.or(settings.due);
-        Ok(settings)
-    }
-
-    fn roster(&self) -> Result<Option<&Roster>, String> {
-        let read = || {
-            let column = self.column.as_deref();
-            let Some(path) = &self.sheet else { return column.map_or(Ok(()), canvas::check_title).map(|()| None) };
-            let bytes = fs::read(path).map_err(|error| error.to_string());
-            let roster = bytes.and_then(|bytes| Roster::read(&bytes, column));
-            roster.map(Some).map_err(|error| format!("--sheet {}: {}", path.display(), text::line(&error)))
-        };
-        self.roster.get_or_init(read).as_ref().map(Option::as_ref).map_err(String::clone)
     }
 
     /// Fails if writing the files `names` to `out` would overwrite the sheet or a file that the grader did not create.
@@ -182,28 +129,70 @@ fn annotated(settings: &Settings, grades: &[Grade]) -> Vec<Grade> {
     grades
 }
 
-/// Returns the import files, and what to do if one of them cannot be generated.
-fn imports(settings: &Settings, assignment: &Assignment, grades: &[Grade]) -> (Vec<Import>, Option<&'static str>) {
-    let column = settings.column.as_deref();
-    match &settings.sheet {
-        Sheet::Stored(roster) => (vec![roster.fill_in(assignment, grades)], None),
-        Sheet::Lost => (Vec::new(), Some("The import file was made from a sheet. To update it, pass --sheet again.")),
-        Sheet::Unused => {
-            // Canvas puts an unknown column in a new assignment, but Moodle would put unscaled scores in the real one.
-            let mut imports = Vec::from_iter(canvas::from_download(assignment, grades, column));
-            let moodle = moodle::from_download(assignment, grades);
-            if !column.is_some_and(|column| column.eq_ignore_ascii_case(moodle::GRADE)) {
-                return (imports, moodle.map(|_| moodle::NO_SHEET_NOTE));
-            }
-            imports.extend(moodle);
-            (imports, None)
-        }
+/// Returns a line about the Gradescope submissions that may be late without being marked, if there are any.
+fn deadline_note(settings: &Settings, grades: &[Grade]) -> Option<String> {
+    let mut class = grades.iter().map(|grade| &grade.submission);
+    if settings.due.is_none() {
+        let note = "Gradescope exports do not include the deadline. Use --due to mark late submissions.\n";
+        return class.any(|student| student.submitted_at.is_some() && student.is_late.is_none()).then(|| note.into());
     }
+    let keys = Vec::from_iter(class.filter(|student| student.lacks_time()).map(|student| text::line(&student.key)));
+    (!keys.is_empty())
+        .then(|| format!("No time was read, so these may be late ({}): {}\n", keys.len(), keys.join("; ")))
 }
 
-fn parse_due(text: &str) -> Result<i64, String> {
-    timestamp::parse(text)
-        .ok_or_else(|| "expected a date, time and time zone, such as \"2026-12-19 23:59 -08:00\"".to_owned())
+/// Returns the import files, and what to do if one of them cannot be generated. Records their scores in `settings`.
+fn imports(
+    settings: &mut Settings,
+    assignment: &Assignment,
+    grades: &[Grade],
+    replace_grades: bool,
+) -> (Vec<Import>, Option<&'static str>) {
+    let mut rosters = Vec::new();
+    let mut advice = None;
+    match &settings.sheet {
+        Sheet::Stored(roster) => rosters.push(roster.clone()),
+        Sheet::Lost => advice = Some("The import file was made from a sheet. To update it, pass --sheet again."),
+        Sheet::Unused => {
+            // Canvas puts an unknown column in a new assignment, but Moodle would put unscaled scores in the real one.
+            let earlier = settings.exports.iter().find(|exports| exports.platform == Platform::Canvas);
+            rosters.extend(canvas::from_download(assignment, grades, earlier.map(|exports| exports.column.as_str())));
+            let moodle = moodle::from_download(grades);
+            if settings.column.as_ref().is_some_and(|column| column.eq_ignore_ascii_case(moodle::GRADE)) {
+                rosters.extend(moodle);
+            } else {
+                advice = moodle.map(|_| moodle::NO_SHEET_NOTE);
+            }
+        }
+    }
+    let imports = rosters.iter().map(|roster| {
+        let exports = Exports::select(&mut settings.exports, roster);
+        roster.fill_in(assignment, grades, exports, replace_grades)
+    });
+    (imports.collect(), advice)
+}
+
+/// Writes the update file of an import if it has one, and returns advice on which files to import.
+fn write_update(out: &Path, import: &Import) -> Result<String, String> {
+    if !import.is_repeated {
+        return Ok(String::new());
+    }
+    let mut updates = UpdateFiles::find(out, import.platform);
+    let mut advice = match &import.update {
+        Some(text) => {
+            let name = updates.add();
+            files::replace(&out.join(&name), text.as_bytes())?;
+            format!("{name} contains only the rows that this command has added or changed.\n")
+        }
+        None => "This command has not added or changed any score.\n".to_owned(),
+    };
+    let file = import.platform.file();
+    advice += &format!("If you have imported {file} before, importing it again may overwrite grades entered since.\n");
+    let names = updates.names().join(", ");
+    if !names.is_empty() {
+        advice += &format!("To keep those grades, import only the updates written after your last import: {names}\n");
+    }
+    Ok(advice)
 }
 
 /// Exports the sources of the submission `key` for a similarity checker.

@@ -8,10 +8,10 @@
 
 use std::collections::BTreeMap;
 
-use super::import::{Import, Platform, Roster, Student};
+use super::import::{Platform, Roster, Student};
 use super::worksheet_status::{self, has_year};
-use super::{sheet, text};
-use crate::grade::{Assignment, Grade};
+use super::{number, sheet, text};
+use crate::grade::Grade;
 use crate::submission::Account;
 
 pub(super) const FILE: &str = "moodle.csv";
@@ -27,11 +27,13 @@ pub(super) const NO_SHEET_NOTE: &str = "moodle.csv was not written, because only
 /// The heading of the grade column in English.
 pub(super) const GRADE: &str = "Grade";
 
+/// The highest maximum grade that a Moodle site can allow (`gradepointmax`).
+const POINTS_MAX: f64 = 10_000.0;
 /// Moodle's placeholder for a date that is not set.
 const NO_DATE: &str = "-";
 
-/// Returns the import file for the submissions that came from a Moodle download, if there are any.
-pub(super) fn from_download(assignment: &Assignment, grades: &[Grade]) -> Option<Import> {
+/// Returns the authors of the submissions that came from a Moodle download, if there are any.
+pub(super) fn from_download(grades: &[Grade]) -> Option<Roster> {
     let names = BTreeMap::from_iter(grades.iter().filter_map(|grade| match &grade.submission.account {
         Account::Moodle { participant } => Some((sheet::id(participant)?, &grade.submission.name)),
         _ => None,
@@ -47,7 +49,7 @@ pub(super) fn from_download(assignment: &Assignment, grades: &[Grade]) -> Option
         maximum: None,
         students: students.collect(),
     };
-    (!roster.students.is_empty()).then(|| roster.fill_in(assignment, grades))
+    (!roster.students.is_empty()).then_some(roster)
 }
 
 /// Parses a worksheet. Returns `None` if the rows are not a Moodle grading worksheet.
@@ -64,12 +66,12 @@ fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) 
         return Err(format!("\"{}\" is not a participant identifier; remove that row", row[0]));
     }
     let maximum_after = |column: usize| {
-        let maximum = sheet::number(rows[0].get(column + 1)?).filter(|&maximum| maximum > 0.0)?;
-        rows.iter().all(|row| sheet::number(&row[column + 1]) == Some(maximum)).then_some((column, maximum))
+        let maximum = number::parse(rows[0].get(column + 1)?).filter(|&maximum| maximum > 0.0)?;
+        rows.iter().all(|row| number::parse(&row[column + 1]) == Some(maximum)).then_some((column, maximum))
     };
     let is_grade = |&column: &usize| match wanted {
         Some(wanted) => header[column].to_lowercase() == wanted.trim().to_lowercase(),
-        None => rows.iter().all(|row| row[column].is_empty() || sheet::number(&row[column]).is_some()),
+        None => rows.iter().all(|row| row[column].is_empty() || number::parse(&row[column]).is_some()),
     };
     let Some((grade, maximum)) = (1..header.len()).rev().filter(is_grade).find_map(maximum_after) else {
         return Err(match wanted {
@@ -82,6 +84,15 @@ fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) 
                     .into()
             }
         });
+    };
+
+    let maximum_cell = &rows[0][grade + 1];
+    // A site may show three decimals, as in `100.000`.
+    let maximum = if number::as_thousands(maximum_cell).is_some_and(|thousands| thousands > POINTS_MAX) {
+        maximum
+    } else {
+        let decimal_separators = number::decimal_separators(rows.iter().map(|row| &row[grade]));
+        number::maximum(maximum_cell, &decimal_separators).map_err(|problem| format!("the maximum grade {problem}"))?
     };
 
     // Moodle requires "Last modified (grade)", but its heading is localized, so keep every date column after the grade.

@@ -5,11 +5,12 @@
 //! the names in the worksheet. If the match is ambiguous because two names produce the same result, neither receives
 //! the points.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use unicode_normalization::UnicodeNormalization;
 
-use super::import::{Student, comparable};
+use super::import::Student;
+use super::matching::comparable;
 use super::worksheet_status::state;
 
 /// The students to whom a submission belongs.
@@ -20,25 +21,38 @@ pub(super) enum Fit {
     SeveralGroups,
 }
 
+/// For each name that a group's files may have, the members' rows, each with the group's name in the worksheet.
+pub(super) type Groups<'a> = BTreeMap<String, BTreeMap<usize, &'a str>>;
+
+pub(super) fn groups(students: &[Student]) -> Groups<'_> {
+    let mut groups = Groups::new();
+    for (row, student) in students.iter().enumerate() {
+        for group in &student.groups {
+            // Some Moodle versions have already applied `format_string` to the group names in the worksheet.
+            for name in [file_name(group), file_name(&formatted(group))] {
+                groups.entry(name).or_default().entry(row).or_insert(group);
+            }
+        }
+    }
+    groups.remove("");
+    groups
+}
+
 /// Finds the authors of the submission `name`. `numbered` is the student with the submission's number.
 ///
 /// A group submission carries the group's ID instead of a participant number, and an unrelated student may have the
 /// same number. The number is therefore used only if the name also matches.
-pub(super) fn fit(name: &str, numbered: Option<usize>, students: &[Student]) -> Fit {
+pub(super) fn fit(name: &str, numbered: Option<usize>, students: &[Student], groups: &Groups) -> Fit {
     let name = name.trim();
     if let Some(row) = numbered.filter(|&row| file_name(&students[row].name) == name) {
         return Fit::Rows(vec![row]);
     }
-    // Some Moodle versions have already applied `format_string` to the group names in the worksheet.
-    let is_group =
-        |group: &&String| !name.is_empty() && (file_name(group) == name || file_name(&formatted(group)) == name);
-    let group_of = |row: usize| students[row].groups.iter().find(is_group);
-    let members = Vec::from_iter((0..students.len()).filter(|&row| group_of(row).is_some()));
+    let members = groups.get(name).into_iter().flatten();
     // A group's members share one submission, so different submission states indicate two groups with the same name.
-    let groups = BTreeSet::from_iter(members.iter().map(|&row| (group_of(row), state(&students[row].status))));
-    match (groups.len(), numbered) {
+    let namesakes = BTreeSet::from_iter(members.clone().map(|(&row, group)| (group, state(&students[row].status))));
+    match (namesakes.len(), numbered) {
         (0, Some(row)) => fit_by_number(name, row, &students[row]),
-        (0 | 1, _) => Fit::Rows(members),
+        (0 | 1, _) => Fit::Rows(members.map(|(&row, _)| row).collect()),
         _ => Fit::SeveralGroups,
     }
 }

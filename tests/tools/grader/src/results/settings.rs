@@ -1,5 +1,6 @@
 //! Remembers `--sheet`, `--column` and `--due` in the output folder, so that a later command without these flags
-//! writes results with the same meaning, and so that scores do not go to another assignment by accident.
+//! writes results with the same meaning, and so that scores do not go to another assignment by accident. It also
+//! stores the [`Exports`].
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -8,13 +9,14 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use super::exports::Exports;
 use super::import::{Platform, Roster};
-use super::{canvas, moodle, sheet, text};
+use super::{canvas, json, text};
 use crate::files;
 
 const FILE: &str = "result-settings.json";
 /// The format version. Increment it when an older program would misread a newer file.
-const VERSION: u64 = 1;
+const VERSION: u64 = 2;
 /// Earlier releases stored no settings, but created this file if they were given a sheet.
 const FORMER_SHEET_NOTE: &str = "last-sheet.txt";
 
@@ -23,9 +25,12 @@ const FORMER_SHEET_NOTE: &str = "last-sheet.txt";
 pub(super) struct Settings {
     version: u64,
     pub(super) sheet: Sheet,
-    /// The column for the import file if there is no sheet.
+    /// The value of `--column`. Without a sheet, it requests Moodle's import file.
     pub(super) column: Option<String>,
     pub(super) due: Option<i64>,
+    /// One record for each assignment that the folder has filled in. Version 1 lacks them.
+    #[serde(default)]
+    pub(super) exports: Vec<Exports>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -34,7 +39,7 @@ pub(super) enum Sheet {
     Unused,
     /// The students in the sheet, with the one assignment that receives the scores.
     Stored(Roster),
-    /// An earlier release used a sheet without storing it, so the import file cannot be regenerated.
+    /// An earlier release used a sheet without storing it or its maximum, so the import file cannot be regenerated.
     Lost,
 }
 
@@ -48,22 +53,37 @@ impl Settings {
         };
         let stored: serde_json::Value = serde_json::from_slice(&bytes).unwrap_or_default();
         let path = path.display();
-        match stored["version"].as_u64() {
+        let settings: Self = match stored["version"].as_u64() {
             Some(version) if version > VERSION => Err(format!(
                 "{path} uses format version {version}, but this grader reads version {VERSION}; update `lab`"
             )),
             _ => serde_json::from_value(stored)
                 .map_err(|_| format!("{path} is corrupt; delete it, and pass any --sheet, --column and --due again")),
+        }?;
+        if settings.version == VERSION {
+            return Ok(settings);
         }
+        let sheet = match settings.sheet {
+            Sheet::Stored(Roster { maximum: None, .. }) => Sheet::Lost,
+            sheet => sheet,
+        };
+        Ok(Self { version: VERSION, sheet, exports: exports_in_import_files(out), ..settings })
     }
 
     /// Infers the settings of a folder that has stored none.
     fn from_import_files(out: &Path) -> Self {
-        let heading = |platform| import_rows(out, platform).first()?.last().cloned();
-        let column = heading(Platform::Canvas).or_else(|| heading(Platform::Moodle));
+        let exports = exports_in_import_files(out);
+        let column = exports.first().map(|exports| exports.column.clone());
         let is_from_gradebook = column.as_deref().and_then(canvas::title_and_id).is_some();
         let has_used_sheet = is_from_gradebook || out.join(FORMER_SHEET_NOTE).exists();
-        Self { version: VERSION, sheet: if has_used_sheet { Sheet::Lost } else { Sheet::Unused }, column, due: None }
+        let sheet = if has_used_sheet { Sheet::Lost } else { Sheet::Unused };
+        Self { version: VERSION, sheet, column, due: None, exports }
+    }
+
+    /// Stores a sheet. The instructor's consent to replace the grades of the previous one does not extend to it.
+    pub(super) fn use_sheet(&mut self, roster: &Roster) {
+        self.sheet = Sheet::Stored(roster.clone());
+        self.exports.iter_mut().for_each(|exports| exports.confirmed.clear());
     }
 
     pub(super) fn write(&self, out: &Path) -> Result<(), String> {
@@ -80,33 +100,29 @@ impl Settings {
 
     /// Fails if `roster`, whose column the instructor has not named, may belong to a different assignment.
     pub(super) fn check_unnamed(&self, roster: &Roster, out: &Path) -> Result<(), String> {
-        let used = self.used_marks(roster.platform, out);
-        let problem = if !used.is_disjoint(&marks(roster)) {
+        let used = self.used_marks(roster.platform);
+        if !used.is_disjoint(&marks(roster)) {
             return Ok(());
-        } else if !used.is_empty() {
-            format!("belongs to a different assignment than the sheet that {} has used", out.display())
-        } else if roster.has_grades() {
-            "already contains grades, which the import would replace".to_owned()
-        } else {
-            return Ok(());
+        }
+        let (out, column) = (out.display(), text::line(&roster.column));
+        let problem = match used.is_empty() {
+            true => format!("has not been used in {out} yet, and may belong to a different assignment"),
+            false => format!("belongs to a different assignment than the sheet that {out} has used"),
         };
-        let column = text::line(&roster.column);
         Err(format!(
-            "the sheet's column \"{column}\" {problem}; download the sheet for the right assignment, or confirm this \
-             one with --column \"{column}\""
+            "the sheet's only grade column, \"{column}\", {problem}; download the sheet for the right assignment, or \
+             confirm this one with --column \"{column}\""
         ))
     }
 
-    /// Returns the [`marks`] of the assignment that `out` has filled in on this platform.
-    fn used_marks(&self, platform: Platform, out: &Path) -> BTreeSet<String> {
-        let rows = match &self.sheet {
-            Sheet::Stored(roster) if roster.platform == platform => return marks(roster),
-            Sheet::Stored(_) | Sheet::Unused => return BTreeSet::new(),
-            Sheet::Lost => import_rows(out, platform),
-        };
-        match platform {
-            Platform::Canvas => rows.first().and_then(|header| assignment_id(header.last()?)).into_iter().collect(),
-            Platform::Moodle => rows.iter().filter_map(|row| moodle::participant(&row[0])).map(String::from).collect(),
+    /// Returns the [`marks`] of the assignment whose sheet the folder has filled in on this platform.
+    fn used_marks(&self, platform: Platform) -> BTreeSet<String> {
+        let exports = self.exports.iter().filter(|exports| exports.platform == platform);
+        match (&self.sheet, platform) {
+            (Sheet::Stored(roster), _) if roster.platform == platform => marks(roster),
+            (Sheet::Stored(_) | Sheet::Unused, _) => BTreeSet::new(),
+            (Sheet::Lost, Platform::Canvas) => exports.filter_map(|exports| assignment_id(&exports.column)).collect(),
+            (Sheet::Lost, Platform::Moodle) => exports.flat_map(|exports| exports.scores.keys().cloned()).collect(),
         }
     }
 }
@@ -124,8 +140,8 @@ fn assignment_id(heading: &str) -> Option<String> {
     canvas::title_and_id(heading).map(|(_, id)| id.to_owned())
 }
 
-/// Returns the rows of the import file in `out`, or none if it cannot be read.
-fn import_rows(out: &Path, platform: Platform) -> sheet::Rows {
-    let bytes = fs::read(out.join(platform.file())).unwrap_or_default();
-    sheet::readings(&bytes).into_iter().flatten().next().unwrap_or_default()
+/// Reads the import files in `out`. Outside a folder of results, a file with such a name is the instructor's own.
+fn exports_in_import_files(out: &Path) -> Vec<Exports> {
+    let platforms = [Platform::Canvas, Platform::Moodle].into_iter().filter(|_| json::is_in(out));
+    platforms.filter_map(|platform| Exports::from_import_file(out, platform)).collect()
 }

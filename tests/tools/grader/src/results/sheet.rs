@@ -2,6 +2,8 @@
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 
+use super::number::is_digits;
+
 /// A top-level domain whose legacy encoding is Windows-1252. Without this hint, the detector misreads a sheet whose only
 /// accented name is `Irène` or `Anaïs`.
 const WESTERN_DOMAIN: &[u8] = b"fr";
@@ -9,12 +11,16 @@ const WESTERN_DOMAIN: &[u8] = b"fr";
 /// it would otherwise take a repeated `Žižek` or `Šmíd` for Japanese.
 const NOT_DOUBLE_BYTE: &str = "\u{2013}\n";
 
-/// The trimmed cells of a sheet. All rows have the same length, and no row or column is empty.
-pub(super) type Rows = Vec<Vec<String>>;
+/// A sheet, as read with one separator.
+pub(super) struct Table {
+    pub(super) separator: u8,
+    /// The trimmed cells. All rows have the same length, and no row or column is empty.
+    pub(super) rows: Vec<Vec<String>>,
+}
 
 /// Parses the file once for each possible separator, so that the caller can pick the result with the expected columns.
 /// Counting characters cannot identify the separator, because names and numbers also contain commas.
-pub(super) fn readings(bytes: &[u8]) -> Result<Vec<Rows>, String> {
+pub(super) fn readings(bytes: &[u8]) -> Result<Vec<Table>, String> {
     // These are the magic numbers of a zip archive (xlsx, ods, numbers) and of an xls file.
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
         return Err(
@@ -30,21 +36,10 @@ pub(super) fn readings(bytes: &[u8]) -> Result<Vec<Rows>, String> {
     })
 }
 
-/// Parses a number with a decimal point or comma. As in Canvas, the last `.` or `,` is the decimal separator.
-pub(super) fn number(cell: &str) -> Option<f64> {
-    let (whole, fraction) = cell.rsplit_once(['.', ',']).unwrap_or((cell, "0"));
-    let whole = whole.replace(['.', ',', '\'', ' ', '\u{a0}', '\u{202f}'], "");
-    (is_digits(&whole) && is_digits(fraction)).then(|| format!("{whole}.{fraction}").parse().ok())?
-}
-
 /// Normalizes a numeric ID, because a spreadsheet may have appended `.0` or removed leading zeros.
 pub(super) fn id(cell: &str) -> Option<&str> {
     let digits = [".0", ",0", ".00", ",00"].iter().find_map(|zeros| cell.strip_suffix(zeros)).unwrap_or(cell);
     is_digits(digits).then(|| digits.trim_start_matches('0')).map(|id| if id.is_empty() { "0" } else { id })
-}
-
-fn is_digits(text: &str) -> bool {
-    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 fn decode(bytes: &[u8]) -> String {
@@ -56,17 +51,17 @@ fn decode(bytes: &[u8]) -> String {
     encoding.decode(bytes).0.trim_end_matches(['\0', '\x1a']).to_owned()
 }
 
-fn split(text: &str, separator: u8) -> Rows {
+fn split(text: &str, separator: u8) -> Table {
     let mut builder = csv::ReaderBuilder::new();
     let mut reader = builder.has_headers(false).flexible(true).delimiter(separator).from_reader(text.as_bytes());
     // Errors are dropped. They occur only if a non-ASCII separator byte splits a UTF-8 character.
-    let mut rows: Rows =
+    let mut rows: Vec<Vec<String>> =
         reader.records().flatten().map(|row| row.iter().map(|cell| cell.trim().to_owned()).collect()).collect();
     rows.retain(|row| row.iter().any(|cell| !cell.is_empty()));
     let width = rows.iter().map(Vec::len).fold(0, usize::max);
     let is_used = |column: &usize| rows.iter().any(|row| row.get(*column).is_some_and(|cell| !cell.is_empty()));
     let columns = Vec::from_iter((0..width).filter(is_used));
-    rows.iter()
-        .map(|row| columns.iter().map(|&column| row.get(column).cloned().unwrap_or_default()).collect())
-        .collect()
+    let rows =
+        rows.iter().map(|row| columns.iter().map(|&column| row.get(column).cloned().unwrap_or_default()).collect());
+    Table { separator, rows: rows.collect() }
 }

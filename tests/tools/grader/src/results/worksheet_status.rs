@@ -4,7 +4,9 @@
 //! `col_status` in `mod/assign/gradingtable.php` builds this column by joining the submission's state and any remarks
 //! with ` - `. The text is localized, so this module recognizes each component by its format instead of its wording.
 
-use super::import::comparable;
+use std::collections::BTreeMap;
+
+use super::matching::comparable;
 
 /// The heading of the Status column in the most common languages.
 #[rustfmt::skip]
@@ -30,19 +32,33 @@ pub(super) fn is_late(status: &str) -> Option<bool> {
     (!status.is_empty()).then(|| status.split(SEPARATOR).skip(1).any(is_delay))
 }
 
-/// Returns true if a student whose files are in the download may not have submitted them. `all` contains the states of
-/// all students with files.
-///
-/// A draft is recognized by the parentheses in `Draft (not submitted)`, which translations keep. Any other translated
-/// state counts as unsubmitted unless most students have it.
-pub(super) fn is_unsubmitted(state: &str, all: &[&str]) -> bool {
-    let is_plain = |state: &str| {
-        state.contains(['(', '（'])
-            || ["Draft", "No submission", "Reopened"].iter().any(|words| state.starts_with(words))
-    };
-    let others = all.iter().filter(|other| !is_plain(other)).count();
-    let is_rare = 2 * all.iter().filter(|other| **other == state).count() <= others;
-    is_plain(state) || (is_rare && !state.is_empty() && !state.starts_with("Submitted"))
+/// The states of all students whose files are in the download.
+pub(super) struct States<'a> {
+    /// The number of students in each state that is not [plainly unsubmitted](is_plainly_unsubmitted).
+    counts: BTreeMap<&'a str, usize>,
+    total: usize,
+}
+
+impl<'a> States<'a> {
+    pub(super) fn new(statuses: impl Iterator<Item = &'a str>) -> Self {
+        let mut counts = BTreeMap::new();
+        for state in statuses.map(state).filter(|state| !is_plainly_unsubmitted(state)) {
+            *counts.entry(state).or_insert(0) += 1;
+        }
+        Self { total: counts.values().sum(), counts }
+    }
+
+    /// Returns true if a student in this state may not have submitted their files. A translated state counts as
+    /// unsubmitted unless most students have it.
+    pub(super) fn is_unsubmitted(&self, state: &str) -> bool {
+        let is_rare = 2 * self.counts.get(state).unwrap_or(&0) <= self.total;
+        is_plainly_unsubmitted(state) || (is_rare && !state.is_empty() && !state.starts_with("Submitted"))
+    }
+}
+
+/// A draft is recognized by the parentheses in `Draft (not submitted)`, which translations keep.
+fn is_plainly_unsubmitted(state: &str) -> bool {
+    state.contains(['(', '（']) || ["Draft", "No submission", "Reopened"].iter().any(|words| state.starts_with(words))
 }
 
 pub(super) fn has_year(text: &str) -> bool {

@@ -7,8 +7,11 @@
 #![cfg(target_os = "linux")]
 
 mod class;
+mod deadlines;
+mod entered_grades;
 mod guards;
 mod imports;
+mod large_class;
 mod regrading;
 mod shards;
 mod stored;
@@ -19,7 +22,7 @@ use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use starter::Files;
 use tempfile::TempDir;
 
@@ -91,6 +94,24 @@ fn stored_journal(key: &str, account: &str, attachment: &str, digest: &str) -> S
 "finished"
 "#
     )
+}
+
+/// Returns a finished journal like [`stored_journal`] for a whole class. Each student has an identity, and tenths of a
+/// point out of 20 points.
+fn class_journal(students: impl Iterator<Item = (Value, u64)>) -> String {
+    let template = stored_journal("", "null", "null", "d");
+    let lines = Vec::from_iter(template.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()));
+    let [version, mut header, mut entry, finished] = lines.try_into().unwrap();
+    let mut keys = Vec::new();
+    let mut entries = String::new();
+    for (identity, tenths) in students {
+        keys.push(identity["key"].clone());
+        entry["entry"]["grade"]["hand_in"] = identity;
+        entry["entry"]["grade"]["parts"][0]["tenths"] = tenths.into();
+        entries += &format!("{entry}\n");
+    }
+    header["header"]["class"] = keys.into();
+    format!("{version}\n{header}\n{entries}{finished}\n")
 }
 
 /// An instructor's working folder, with the submissions in `class`.

@@ -66,8 +66,26 @@ fn settings_of_format_version_1_are_read() {
     desk.write("lab2/result-settings.json", SETTINGS);
     desk.run("report lab2", 0);
     assert_eq!(desk.read("lab2/canvas.csv"), "Student,ID,Section,Lab 2 (71)\r\nAda,11,A,5\r\n");
-    for (text, message) in [(r#"{"version":2}"#, "uses format version 2"), (&SETTINGS[..50], "is corrupt")] {
+    for (text, message) in [(r#"{"version":3}"#, "uses format version 3"), (&SETTINGS[..50], "is corrupt")] {
         desk.write("lab2/result-settings.json", text);
         assert!(desk.run("report lab2", 2).contains(message), "{text}");
+    }
+}
+
+#[test]
+fn a_stored_sheet_with_grades_or_without_a_maximum_keeps_its_import_file() {
+    const SETTINGS: &str = r#"{"version":1,"column":"71","due":null,"sheet":{"stored":{
+        "platform":"canvas","headings":["Student","ID","Section"],"column":"Lab 2 (71)","maximum":50.0,"students":[
+        {"id":"11","name":"Ada","aliases":[],"groups":[],"status":"","grade":"35","cells":["Ada","11","A"]}]}}}"#;
+    const IMPORT: &str = "Student,ID,Section,Lab 2 (71)\r\nAda,11,A,50\r\n";
+    for (maximum, is_outdated) in [("50.0", false), ("null", true)] {
+        let desk = desk_with_stored_class();
+        desk.write("lab2/result-settings.json", SETTINGS.replace("50.0", maximum));
+        desk.write("lab2/canvas.csv", IMPORT);
+        for _ in 0..2 {
+            let text = desk.output("report lab2");
+            assert_eq!(text.contains("canvas.csv was not updated"), is_outdated, "{text}");
+            assert_eq!(desk.read("lab2/canvas.csv"), IMPORT);
+        }
     }
 }

@@ -61,6 +61,7 @@ pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &S
         (request.time_limit_s != crate::class::TIME_LIMIT_S, "--time-limit (use --timeout instead)"),
         (machine.cache.is_some(), "--cache"),
         (results.sheet.is_some() || results.column.is_some(), "--sheet and --column"),
+        (results.replace_grades, "--replace-grades"),
         (results.due.is_some(), "--due"),
         (request.regrade.same_seeds || request.regrade.as_given, "--same-seeds and --as-given"),
     ];

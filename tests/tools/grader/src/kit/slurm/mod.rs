@@ -14,7 +14,7 @@ use crate::framework::{Framework, Toolchain};
 use crate::sandbox::Sandbox;
 use crate::secret::Secret;
 use crate::workspace::Workspace;
-use crate::{journal, student_report, submission, timestamp};
+use crate::{journal, student_report, submission};
 
 /// The kit's subfolder within the output folder.
 const FOLDER: &str = "slurm";
@@ -77,10 +77,7 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
         grade_arguments.push(absolute(path)?.into());
     }
     let mut report_arguments = vec![out.clone().into()];
-    report_arguments
-        .extend(request.results.sheet.as_deref().map(absolute).transpose()?.map(|path| flag("sheet", path)));
-    report_arguments.extend(request.results.column.as_ref().map(|name| flag("column", name)));
-    report_arguments.extend(request.results.due.map(|due| flag("due", timestamp::format(due))));
+    report_arguments.extend(request.results.arguments()?);
     let cpus = request.jobs.unwrap_or(1);
     let jobs = Jobs {
         shards,

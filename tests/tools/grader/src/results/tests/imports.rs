@@ -29,7 +29,8 @@ Teilnehmer/in23,Al Absent,503,al@example.edu,Keine Abgabe,Gelb,,,\"15,00\",Ja,-,
 const NO_ROW: &str = "Could not be matched to exactly one student; enter the score manually";
 
 pub(super) fn fill_in(grades: &[Grade], sheet: &str, column: Option<&str>) -> Written {
-    try_write(grades, Some(sheet.as_bytes()), column).unwrap()
+    let only_column = || Roster::read(sheet.as_bytes(), None).unwrap().column;
+    try_write(grades, Some(sheet.as_bytes()), Some(&column.map_or_else(only_column, String::from))).unwrap()
 }
 
 /// Returns the first and the last cell of each student's row.
@@ -47,9 +48,12 @@ fn a_download_from_canvas_is_enough() {
         grade("anon", Account::Canvas { id: None }, [200; 3]),
         not_run("fay", canvas("15"), Status::MachineFault, "The disk is full."),
     ];
-    let written = try_write(&grades, None, Some("Lab 2")).unwrap();
-    assert_eq!(written.lines("canvas.csv"), ["Student,ID,Section,Lab 2", "'=cmd,11,,49.2", "points possible,12,,0"]);
-    written.says("2 students in the column \"Lab 2\", out of 50 points (not scaled).");
+    let written = write(&grades);
+    assert_eq!(
+        written.lines("canvas.csv"),
+        ["Student,ID,Section,Lab 2A 2B 2E (out of 50)", "'=cmd,11,,49.2", "points possible,12,,0"]
+    );
+    written.says("2 students in the column \"Lab 2A 2B 2E (out of 50)\", out of 50 points (not scaled).");
     written.says(&format!("{NO_ROW} (1): anon"));
     written.says("run `lab grade` again (1): fay (15)");
     written.says("only one member of a team");
@@ -85,7 +89,7 @@ fn a_gradebook_gets_scaled_points_and_everybody_without_points_is_named() {
         written.says(&format!("{NO_ROW} (1): dropped"));
         assert_eq!(written.file("sheet.csv"), GRADEBOOK);
     }
-    let split_names = "LastName,FirstName,ID,Section,Lab (1)\nNúñez,José,11,A,\n";
+    let split_names = "LastName,FirstName,ID,Section,Lab (1)\nPoints Possible,,,,50\nNúñez,José,11,A,\n";
     assert_eq!(points_by_row(&fill_in(&grades, split_names, None), "canvas.csv"), ["Núñez, José: 49.2"]);
 }
 
@@ -94,7 +98,10 @@ fn a_file_name_that_fits_two_students_gives_neither_the_score() {
     let rows = |id, name: &str| {
         let mut grade = grade("team", canvas("101"), [200, 300, 0]);
         grade.submission.attachment = Some(Attachment { owner: "101".into(), id, name: name.into() });
-        points_by_row(&fill_in(&[grade], "Student,ID,Section,Lab (1)\nAl,101,A,\nAda,41003,A,\n", None), "canvas.csv")
+        points_by_row(
+            &fill_in(&[grade], "Student,ID,Section,Lab (1)\nPoints Possible,,,50\nAl,101,A,\nAda,41003,A,\n", None),
+            "canvas.csv",
+        )
     };
     assert_eq!(rows(41003, "9001_lab.zip"), [""; 0]);
     assert_eq!([rows(41003, "my_lab.zip"), rows(41004, "9001_lab.zip")], [["Al: 50"]; 2]);
@@ -114,7 +121,7 @@ fn a_provisional_grade_is_retried_and_not_imported() {
 fn a_submission_that_was_not_read_or_was_stopped_gets_no_zero_and_is_named() {
     use Status::*;
     let statuses = [Empty, Damaged, TooLarge, Refused, Stopped, DoesNotCompile, DoesNotCompile, Graded, Graded];
-    let mut sheet = "Student,ID,Section,Lab (1)\n".to_owned();
+    let mut sheet = "Student,ID,Section,Lab (1)\nPoints Possible,,,50\n".to_owned();
     let mut grades = Vec::new();
     for (id, status) in (1..).zip(statuses) {
         sheet += &format!("Name {id},{id},A,{}\n", if id == 9 { "N/A" } else { "" });
@@ -198,7 +205,7 @@ fn teams_of_gradescope_and_plain_folders_are_found_by_login_address_or_id() {
     written.says(&format!("{NO_ROW} (1): Absent, Al in team"));
     written.says("Multiple submissions; enter the score manually (1): Absent, Al (13)");
 
-    let namesakes = "Student,ID,Section,Lab (1)\nLi Wei,1,A,\nLi Wei,2,A,\n";
+    let namesakes = "Student,ID,Section,Lab (1)\nPoints Possible,,,50\nLi Wei,1,A,\nLi Wei,2,A,\n";
     fill_in(&[grade("Li Wei", Account::None, [0; 3])], namesakes, None).says(&format!("{NO_ROW} (1): liwei"));
 }
 
@@ -229,7 +236,7 @@ fn a_wrong_sheet_is_rejected_before_the_grading_with_the_next_step() {
 #[test]
 fn all_results_use_the_names_in_the_gradebook() {
     let grades = [grade("lovelaceada", canvas("7"), [200, 300, 0])];
-    let written = fill_in(&grades, "Student,ID,Section,Lab (1)\nAda Lovelace,7,A,\n", None);
+    let written = fill_in(&grades, "Student,ID,Section,Lab (1)\nPoints Possible,,,50\nAda Lovelace,7,A,\n", None);
     for name in ["grades.csv", "grades.txt", "grades.json", "class.html"] {
         assert!(written.file(name).contains("Ada Lovelace"), "{name}: {}", written.file(name));
     }

@@ -135,12 +135,13 @@ fn gradescope(members: &[(&str, Option<&str>, Option<&str>)]) -> Account {
     Account::Gradescope { submitters: members.collect() }
 }
 
-/// Writes the results into a new folder. `sheet` is the contents of the `--sheet` file.
+/// Writes the results into a new folder. `sheet` is the contents of the `--sheet` file, whose grades are replaced.
 fn try_write(grades: &[Grade], sheet: Option<&[u8]>, column: Option<&str>) -> Result<Written, String> {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("sheet.csv");
     let sheet = sheet.map(|bytes| fs::write(&path, bytes).unwrap()).map(|()| path);
-    let options = ResultOptions { sheet, column: column.map(String::from), ..ResultOptions::default() };
+    let options =
+        ResultOptions { sheet, column: column.map(String::from), replace_grades: true, ..ResultOptions::default() };
     options.check(folder.path())?;
     let output = options.write(folder.path(), &assignment(), grades).expect("the check has found every mistake");
     Ok(Written { folder, output })

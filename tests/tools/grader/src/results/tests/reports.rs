@@ -181,9 +181,10 @@ fn an_instructors_file_is_never_replaced() {
     assert_eq!(fs::read_to_string(own).unwrap(), "mine");
 
     let earlier = write(&[grade("Ada", canvas("1"), [0; 3])]);
-    let (out, sheet) = (earlier.folder.path(), "Student,ID,Section,Lab (4)\nAda,1,A,\n");
+    let (out, sheet) = (earlier.folder.path(), "Student,ID,Section,Lab (4)\nPoints Possible,,,50\nAda,1,A,\n");
     fs::write(out.join("canvas.csv"), sheet).unwrap();
-    let options = ResultOptions { sheet: Some(out.join("./canvas.csv")), ..ResultOptions::default() };
+    let options =
+        ResultOptions { sheet: Some(out.join("./canvas.csv")), column: Some("4".into()), ..ResultOptions::default() };
     assert!(options.write(out, &assignment(), &class()).unwrap_err().contains("is the --sheet input file"));
     assert_eq!(earlier.file("canvas.csv"), sheet);
 
