@@ -98,6 +98,7 @@ mod glibc {
     pub use libc::{pthread_attr_t, pthread_t, timespec};
 
     use crate::base::execution_mode::{Mode, mode, set_mode};
+    use crate::base::node_clock::CALENDAR_ORIGIN;
     use crate::sim;
 
     /// The start routine of a POSIX thread.
@@ -108,8 +109,6 @@ mod glibc {
     const MONOTONIC_ORIGIN: Duration = Duration::from_secs(50 * 365 * 24 * 60 * 60);
     /// The number of processors that a simulated program may use. A program may leave one free for other work.
     const PROCESSORS: u8 = 2;
-    /// The reading of the calendar clocks at virtual time zero: the start of 2024, as Unix time.
-    const CALENDAR_ORIGIN: Duration = Duration::from_secs(1_704_067_200);
 
     /// Returns the address of the C library's original version of an overridden function.
     #[cold]

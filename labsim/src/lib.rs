@@ -136,7 +136,7 @@
 //! | Item | Similar to | What it adds |
 //! |---|---|---|
 //! | [`check()`], [`Check`] | shuttle, loom | runs many seeds, with varying [`Scheduler`]s and your [`Rules`] |
-//! | [`std_like`], [`thread_local!`] | std | nothing; the signatures are the same |
+//! | [`std_like`], [`thread_local!`] | std | nothing; the module lists the few differences |
 //! | [`simulate`], [`run_real`] | | run a closure with a [`Config`] and return an [`Outcome`] |
 //! | [`thread`] | std | every thread has a name and a node |
 //! | [`sync`] | parking_lot, std | [`sync::Mutex::observed`] publishes the state at each unlock |

@@ -12,6 +12,9 @@ pub(crate) fn millis(delay: std::time::Duration) -> String {
     format!("{:.*} ms", usize::from(delay.as_millis() < 10), delay.as_secs_f64() * 1000.0)
 }
 
+/// The reading of the calendar clocks at virtual time zero: the start of 2024, as Unix time.
+pub(crate) const CALENDAR_ORIGIN: Duration = Duration::from_secs(1_704_067_200);
+
 /// The denominator for clock rates, which are in parts per million.
 const MILLION: u128 = 1_000_000;
 

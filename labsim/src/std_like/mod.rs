@@ -1,8 +1,8 @@
-//! Drop-in replacements for std's `sync`, `thread` and `time`, so that code written for std can be simulated.
+//! Replacements for std's `sync`, `thread`, `time`, `hint` and `thread_local!`, so that code written for std can be
+//! simulated.
 //!
-//! Replace `std::` with `labsim::std_like::` in your imports. No other changes are needed: as in std, thread names are
-//! optional, a panic poisons a lock, and channels are `mpsc`. To keep labsim out of release builds, switch between the
-//! two in a single place:
+//! Import them from `labsim::std_like::` instead of `std::`. As in std, thread names are optional, a panic poisons a
+//! lock, and channels are `mpsc`. To keep labsim out of release builds, switch between the two in a single place:
 //!
 //! ```
 //! #[cfg(test)]
@@ -11,15 +11,28 @@
 //! use std::{sync, thread, time};
 //! ```
 //!
+//! # Differences from std
+//!
+//! These modules provide the stable API of Rust 1.100, except for:
+//!
+//! - The unsafe functions `Builder::spawn_unchecked` and the atomics' `from_ptr`.
+//! - The deprecated `sleep_ms`, `park_timeout_ms`, `Condvar::wait_timeout_ms`, `spin_loop_hint`, `ONCE_INIT` and
+//!   `ATOMIC_*_INIT`.
+//! - A `LazyLock` whose initializer is only `FnOnce`. It must be `Fn`, and also `Sync` if threads share the `LazyLock`.
+//! - The extension traits in `std::os`, such as `JoinHandleExt`.
+//!
+//! Another crate's functions and traits for std's types do not apply to these, except serde's for `SystemTime`.
+//!
 //! Boundary: this module only adapts labsim's types to std's signatures. It adds no simulator operations of its own.
 
 mod channels;
 mod condvar;
 mod locks;
 mod once;
+pub mod time;
 
 #[doc(inline)]
-pub use crate::{thread_local, time};
+pub use crate::thread_local;
 
 /// The replacement for `std::sync`.
 pub mod sync {
@@ -41,7 +54,7 @@ pub mod sync {
 
 /// The replacement for `std::hint`.
 pub mod hint {
-    pub use std::hint::{assert_unchecked, black_box, unreachable_unchecked};
+    pub use std::hint::{assert_unchecked, black_box, cold_path, select_unpredictable, unreachable_unchecked};
 
     /// Hints that the thread is in a spin loop. In a simulation, it yields to other threads.
     #[track_caller]

@@ -1,10 +1,8 @@
 //! Implements the `std::sync::Once` API on top of labsim's `sync`.
 
-use std::ops::Deref;
-
 use crate::sync::{self, opaque};
 
-/// One-time initialization with the same API as `std::sync::Once`. It dereferences to [`sync::Once`].
+/// One-time initialization with the same API as `std::sync::Once`.
 #[derive(Default)]
 pub struct Once(sync::Once);
 
@@ -27,17 +25,34 @@ impl Once {
         Self(sync::Once::new())
     }
 
+    /// Runs `initialize` unless an initializer has completed. Panics if an earlier initializer panicked.
+    #[track_caller]
+    pub fn call_once<F: FnOnce()>(&self, initialize: F) {
+        self.0.call_once(initialize);
+    }
+
     /// Like `call_once`, but runs `initialize` even if an earlier initializer panicked.
     #[track_caller]
     pub fn call_once_force<F: FnOnce(&OnceState)>(&self, initialize: F) {
         self.0.call_once_force(|state| initialize(&OnceState { poisoned: state.is_poisoned() }));
     }
-}
 
-impl Deref for Once {
-    type Target = sync::Once;
-    fn deref(&self) -> &sync::Once {
-        &self.0
+    /// Returns true if an initializer has completed.
+    #[track_caller]
+    pub fn is_completed(&self) -> bool {
+        self.0.is_completed()
+    }
+
+    /// Blocks until an initializer has completed. Panics if one panicked.
+    #[track_caller]
+    pub fn wait(&self) {
+        self.0.wait();
+    }
+
+    /// Like `wait`, but continues to wait if an initializer panicked.
+    #[track_caller]
+    pub fn wait_force(&self) {
+        self.0.wait_force();
     }
 }
 

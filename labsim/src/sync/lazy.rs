@@ -166,13 +166,14 @@ impl<T: fmt::Debug> fmt::Debug for OnceLock<T> {
 /// ```
 pub struct LazyLock<T, F = fn() -> T> {
     value: OnceLock<T>,
-    make: F,
+    /// The initializer, or `None` if the `LazyLock` was created with its value.
+    make: Option<F>,
 }
 
 impl<T, F: Fn() -> T> LazyLock<T, F> {
     /// Creates a `LazyLock` that calls `make` on first use.
     pub const fn new(make: F) -> Self {
-        Self { value: OnceLock::new(), make }
+        Self { value: OnceLock::new(), make: Some(make) }
     }
 
     /// Returns the value, initializing it first if necessary.
@@ -184,7 +185,7 @@ impl<T, F: Fn() -> T> LazyLock<T, F> {
     pub fn force(lazy: &Self) -> &T {
         lazy.value.slot().init(|found| {
             assert!(!found.poisoned(), "LazyLock instance has previously been poisoned");
-            (lazy.make)()
+            lazy.make.as_ref().expect("a LazyLock without a value has an initializer")()
         })
     }
 
@@ -225,6 +226,13 @@ impl<T, F: Fn() -> T> DerefMut for LazyLock<T, F> {
 impl<T: Default> Default for LazyLock<T> {
     fn default() -> Self {
         Self::new(T::default)
+    }
+}
+
+impl<T, F> From<T> for LazyLock<T, F> {
+    /// Creates a `LazyLock` that is already initialized with `value`.
+    fn from(value: T) -> Self {
+        Self { value: value.into(), make: None }
     }
 }
 

@@ -117,6 +117,12 @@ impl<T: Copy> LocalKey<Cell<T>> {
     pub fn get(&'static self) -> T {
         self.with(Cell::get)
     }
+
+    /// Replaces this thread's value with the result of `f`.
+    #[track_caller]
+    pub fn update(&'static self, f: impl FnOnce(T) -> T) {
+        self.with(|cell| cell.update(f));
+    }
 }
 
 impl<T> LocalKey<RefCell<T>> {

@@ -7,6 +7,7 @@ mod schedulers;
 mod shrink;
 #[cfg(target_os = "linux")]
 mod statics;
+mod std_api;
 mod variations;
 
 use labsim::{Check, Config, Failure};
