@@ -21,10 +21,15 @@ pub(crate) struct Listing {
     lines: Vec<String>,
 }
 
-/// Returns the arguments of `lab` that list the code behind `obstacle`, if its report offers that.
+/// Returns the arguments of `lab` that list the code behind `obstacle`, if its report offers that. If the report begins
+/// with a warning to fix first, they list the code behind the warning.
 pub(crate) fn arguments(obstacle: &Obstacle) -> Option<Vec<String>> {
-    let command = obstacle.report.lines().find_map(|line| line.trim_start().strip_prefix("= lines: cargo lab "))?;
-    shlex::split(command).filter(|_| !obstacle.is_unwritten)
+    let command = obstacle.report.lines().map(str::trim_start).find_map(|line| {
+        // The command that shows the warning's own report selects a run that ends at the warning.
+        let of_warning = line.strip_prefix("= report: cargo lab run ").map(|run| format!("why {run} --lines"));
+        of_warning.or_else(|| line.strip_prefix("= lines: cargo lab ").map(str::to_owned))
+    })?;
+    shlex::split(&command).filter(|_| !obstacle.is_unwritten)
 }
 
 impl Listing {
@@ -74,6 +79,14 @@ mod tests {
         assert_eq!(arguments(&obstacle).unwrap(), ["why", "my runs/a.run", "--lines"]);
         assert_eq!(arguments(&Obstacle { is_unwritten: true, ..obstacle }), None);
         assert_eq!(arguments(&Obstacle::default()), None);
+    }
+
+    #[test]
+    fn a_warning_that_is_to_be_fixed_first_is_listed_instead_of_the_error() {
+        let report = "warning[vote-refused]: x\n   = report: cargo lab run 'my runs/a.run' --strict=vote-refused\n\n\
+                      error[no-leader]: y\n   = lines: cargo lab why 'my runs/a.run' --lines\n";
+        let obstacle = Obstacle { report: report.to_owned(), ..Obstacle::default() };
+        assert_eq!(arguments(&obstacle).unwrap(), ["why", "my runs/a.run", "--strict=vote-refused", "--lines"]);
     }
 
     #[test]
