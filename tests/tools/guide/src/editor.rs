@@ -8,8 +8,8 @@ use std::fmt;
 use std::path::Path;
 use std::process::Command;
 
-/// The command that VS Code adds to the `PATH`.
-const VS_CODE: &str = if cfg!(windows) { "code.cmd" } else { "code" };
+/// The extensions of the files that Windows can run. For a name without one, std tries only the first.
+const WINDOWS_EXTENSIONS: [&str; 3] = [".exe", ".cmd", ".bat"];
 
 /// A line of a file in the workspace.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -62,6 +62,51 @@ enum Syntax {
     Unknown,
 }
 
+/// The machine on which an editor is looked up.
+pub(crate) struct Host<'a> {
+    is_windows: bool,
+    /// Reads an environment variable.
+    variable: &'a dyn Fn(&str) -> Option<String>,
+    is_file: &'a dyn Fn(&str) -> bool,
+}
+
+impl Host<'_> {
+    pub(crate) const THIS: Self = Self {
+        is_windows: cfg!(windows),
+        variable: &|name| std::env::var(name).ok(),
+        is_file: &|path| Path::new(path).is_file(),
+    };
+
+    /// Splits a command line into the program and its options.
+    fn words(&self, line: &str) -> Option<Vec<String>> {
+        // The program's path may have spaces and backslashes without quotes.
+        let mut ends = line.match_indices(' ').map(|(end, _)| end).chain([line.len()]).rev();
+        let (program, rest) = line.split_at(ends.find(|end| self.program_file(&line[..*end]).is_some()).unwrap_or(0));
+        // On Windows, a backslash escapes nothing. It is hidden from `shlex` as a NUL, which no variable contains.
+        let rest = if self.is_windows { rest.replace('\\', "\0") } else { rest.to_owned() };
+        let others = shlex::split(&rest)?.into_iter().map(|word| word.replace('\0', "\\"));
+        Some((!program.is_empty()).then(|| program.to_owned()).into_iter().chain(others).collect())
+    }
+
+    /// Returns the file that the program `name` refers to. Only Windows needs a search of the `PATH`.
+    fn program_file(&self, name: &str) -> Option<String> {
+        if !self.is_windows {
+            return (self.is_file)(name).then(|| name.to_owned());
+        }
+        let paths = if name.contains(['/', '\\']) {
+            vec![name.to_owned()]
+        } else {
+            let folders = (self.variable)("PATH")?.replace('"', "");
+            let folders = folders.split(';').filter(|folder| !folder.is_empty());
+            folders.map(|folder| format!("{}\\{name}", folder.trim_end_matches('\\'))).collect()
+        };
+        let has_extension = WINDOWS_EXTENSIONS.iter().any(|extension| name.to_lowercase().ends_with(extension));
+        let extensions = if has_extension { &[""][..] } else { &WINDOWS_EXTENSIONS };
+        let mut files = paths.iter().flat_map(|path| extensions.iter().map(move |end| format!("{path}{end}")));
+        files.find(|file| (self.is_file)(file))
+    }
+}
+
 /// An editor, with the options that the student has chosen.
 pub(crate) struct Editor {
     pub(crate) program: String,
@@ -72,16 +117,16 @@ pub(crate) struct Editor {
 }
 
 impl Editor {
-    /// Returns the editor that `VISUAL` or `EDITOR` names, or else VS Code if this is its terminal. `variable` reads the
-    /// environment.
-    pub(crate) fn find(variable: impl Fn(&str) -> Option<String>) -> Option<Self> {
-        let named = ["VISUAL", "EDITOR"].into_iter().filter_map(&variable).find(|value| !value.trim().is_empty());
-        let line = named.or_else(|| (variable("TERM_PROGRAM")? == "vscode").then(|| VS_CODE.to_owned()))?;
-        // A path may have spaces and backslashes without quotes.
-        let split = if Path::new(&line).is_file() { None } else { shlex::split(&line) };
-        let mut words = split.unwrap_or_else(|| vec![line]).into_iter();
-        let program = words.next()?;
-        let (syntax, has_window) = habits_of(&Path::new(&program).file_stem()?.to_string_lossy().to_lowercase());
+    /// Returns the editor that `VISUAL` or `EDITOR` names, or else VS Code if this is its terminal.
+    pub(crate) fn find(host: &Host<'_>) -> Option<Self> {
+        let named = ["VISUAL", "EDITOR"].into_iter().filter_map(host.variable).find(|value| !value.trim().is_empty());
+        let line = named.or_else(|| ((host.variable)("TERM_PROGRAM")? == "vscode").then(|| "code".to_owned()))?;
+        let mut words = host.words(&line).unwrap_or_else(|| vec![line]).into_iter();
+        let name = words.next()?;
+        let program = host.program_file(&name).unwrap_or(name);
+        let stem = Path::new(program.rsplit(['/', '\\']).next()?).file_stem()?.to_string_lossy().to_lowercase();
+        // JetBrains' programs for Windows have names such as `idea64.exe`.
+        let (syntax, has_window) = habits_of(stem.trim_end_matches("64"));
         // Git needs these options, but `watch` keeps running while the file is open.
         let options = words.filter(|word| !has_window || !["--wait", "-w"].contains(&word.as_str())).collect();
         Some(Self { program, options, syntax, has_window })
@@ -124,10 +169,23 @@ mod tests {
 
     use super::*;
 
-    /// Returns the words of the command for a file with a space in its name, and whether the editor has a window.
+    const WINDOWS_FILES: [&str; 5] = [
+        r"C:\VS Code\bin\code", // A shell script, which Windows cannot run.
+        r"C:\VS Code\bin\code.cmd",
+        r"C:\Program Files\JetBrains\idea64.exe",
+        r"C:\Tools\vim.exe",
+        r"C:\VS Code\bin\vim.cmd",
+    ];
+
     fn command(environment: &[(&str, &str)]) -> Option<(String, bool)> {
+        command_on(false, environment)
+    }
+
+    /// Returns the words of the command for a file with a space in its name, and whether the editor has a window.
+    fn command_on(is_windows: bool, environment: &[(&str, &str)]) -> Option<(String, bool)> {
         let variable = |name: &str| environment.iter().find(|pair| pair.0 == name).map(|pair| pair.1.to_owned());
-        let editor = Editor::find(variable)?;
+        let editor =
+            Editor::find(&Host { is_windows, variable: &variable, is_file: &|path| WINDOWS_FILES.contains(&path) })?;
         let command = editor.command(Path::new(""), &Place::parse("a b.rs:7:3"));
         let words = std::iter::once(command.get_program()).chain(command.get_args());
         Some((Vec::from_iter(words.map(|word| word.to_string_lossy())).join("|"), editor.has_window))
@@ -139,6 +197,7 @@ mod tests {
             ("/usr/bin/vim -u NONE", "/usr/bin/vim|-u|NONE|+7|a b.rs", false),
             ("nano -w", "nano|-w|+7|a b.rs", false),
             ("hx", "hx|a b.rs:7", false),
+            (r"/opt/my\ tools/hx", "/opt/my tools/hx|a b.rs:7", false),
             ("code --wait", "code|--goto|a b.rs:7", true),
             ("'/Applications/Sublime Text.app/subl' -w", "/Applications/Sublime Text.app/subl|a b.rs:7", true),
             ("rustrover", "rustrover|--line|7|a b.rs", true),
@@ -146,6 +205,27 @@ mod tests {
         ] {
             assert_eq!(command(&[("EDITOR", editor)]), Some((expected.to_owned(), has_window)));
         }
+    }
+
+    #[test]
+    fn windows_finds_scripts_keeps_backslashes_and_knows_its_program_names() {
+        let path = ("PATH", r#"C:\Tools\;;"C:\VS Code\bin""#);
+        let code = r"C:\VS Code\bin\code.cmd|--goto|a b.rs:7";
+        let idea = r"C:\Program Files\JetBrains\idea64.exe|--line|7|a b.rs";
+        for (editor, expected, has_window) in [
+            ("code --wait", code, true),
+            (r"C:\VS Code\bin\code", code, true),
+            (r"'C:\VS Code\bin\code' --wait", code, true),
+            (r"C:\Program Files\JetBrains\idea64.exe", idea, true),
+            (r"C:\Program Files\JetBrains\idea64.exe --wait", idea, true),
+            (r#""C:\Program Files\JetBrains\idea64.exe" --wait"#, idea, true),
+            ("RustRover64.exe", "RustRover64.exe|--line|7|a b.rs", true),
+            (r"vim -u C:\me\vimrc", r"C:\Tools\vim.exe|-u|C:\me\vimrc|+7|a b.rs", false),
+            (r"\\server\bin\hx.exe", r"\\server\bin\hx.exe|a b.rs:7", false),
+        ] {
+            assert_eq!(command_on(true, &[("EDITOR", editor), path]), Some((expected.to_owned(), has_window)));
+        }
+        assert_eq!(command_on(true, &[("TERM_PROGRAM", "vscode"), path]), Some((code.to_owned(), true)));
     }
 
     #[test]

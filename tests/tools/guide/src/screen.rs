@@ -3,7 +3,10 @@
 //! The header shows the student's progress, and the footer shows the current activity and the available keys. The
 //! scrollable area between them contains any requested hints, the task and the failure report.
 
+use std::path::Path;
+
 use console::Style;
+use course_config::Part;
 use course_config::handout::FirstTask;
 
 use crate::editor::Place;
@@ -22,6 +25,8 @@ const WELCOME: &str = "Building the workspace. Your next task will appear here, 
 
 #[derive(Default)]
 pub(crate) struct Screen {
+    /// The parts of the course, which say which crate a handout is about.
+    parts: Vec<Part>,
     /// The task to show until the tests have a result.
     first_task: Option<FirstTask>,
     standing: Option<Standing>,
@@ -50,8 +55,8 @@ pub(crate) struct Screen {
 }
 
 impl Screen {
-    pub(crate) fn new(first_task: Option<FirstTask>) -> Self {
-        Self { first_task, ..Self::default() }
+    pub(crate) fn new(first_task: Option<FirstTask>, parts: Vec<Part>) -> Self {
+        Self { parts, first_task, ..Self::default() }
     }
 
     pub(crate) fn obstacle(&self) -> Option<&Obstacle> {
@@ -90,6 +95,17 @@ impl Screen {
     pub(crate) fn show_trouble(&mut self, trouble: Trouble) {
         (self.trouble, self.scrolled) = (Some(trouble), 0);
         self.is_help_first = false;
+        if self.is_error_in_another_lab() {
+            (self.standing, self.first_task) = (None, None);
+        }
+    }
+
+    /// Returns true if the marked line is in a crate that students write, but not the one that the task is about.
+    fn is_error_in_another_lab(&self) -> bool {
+        let (Some(error), Some(task)) = (self.marked_place(), self.task_place()) else { return false };
+        let has_error = |part: &&Part| Path::new(&error.file).starts_with(Path::new(&part.package).join("src"));
+        let pages = Vec::from_iter(self.parts.iter().filter(has_error).map(|part| &part.page));
+        !pages.is_empty() && !pages.contains(&&task.file)
     }
 
     pub(crate) fn show_listing(&mut self, listing: Option<Vec<String>>) {

@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use clap::Args;
 use console::Key;
+use course_config::Course;
 use course_config::handout::FirstTask;
 use plumbing::signals::{STOP_OR_HANG_UP, Signals};
 
-use crate::editor::{Editor, Place};
+use crate::editor::{Editor, Host, Place};
 use crate::listing::{self, Listing};
 use crate::round::{Event, Options, Request, Round};
 use crate::saves::Saves;
@@ -45,11 +46,12 @@ impl Watch {
         }
         let first_task =
             if request.is_first_build { FirstTask::find(&request.root, request.part.as_deref()) } else { None };
+        // If the course is invalid, the first round says so.
+        let screen = Screen::new(first_task, Course::read(&request.root).map_or(Vec::new(), |course| course.parts));
         let (signals, saves) = (Signals::noting(STOP_OR_HANG_UP)?, Saves::new(&request.root));
         let failed = |error| format!("could not use the terminal ({error}); run `cargo lab next` after each save");
         let mut terminal = Terminal::enter().map_err(failed)?;
-        let mut session =
-            Session { request, saves, screen: Screen::new(first_task), round: None, listing: None, is_due: true };
+        let mut session = Session { request, saves, screen, round: None, listing: None, is_due: true };
         let (mut size, mut has_changed) = ((0, 0), true);
         loop {
             has_changed |= session.advance();
@@ -191,7 +193,7 @@ impl Session {
             self.screen.answer = Some("There is no file to open.".to_owned());
             return;
         };
-        let Some(editor) = Editor::find(|name| std::env::var(name).ok()) else {
+        let Some(editor) = Editor::find(&Host::THIS) else {
             self.screen.answer = Some(format!("Set EDITOR and restart, or open {place}"));
             return;
         };

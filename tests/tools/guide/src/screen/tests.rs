@@ -1,5 +1,6 @@
 //! Tests what the screen shows after each sequence of results and key presses.
 
+use course_config::Course;
 use proptest::prelude::*;
 
 use super::*;
@@ -103,7 +104,7 @@ fn a_hint_or_the_task_appears_above_compiler_errors_that_fill_the_screen() {
 
 #[test]
 fn the_welcome_text_does_not_assume_a_first_build() {
-    let text = shown(&mut Screen::new(None));
+    let text = shown(&mut Screen::new(None, Vec::new()));
     assert!(text.contains("Building the workspace") && !text.contains("first build"), "{text}");
 }
 
@@ -119,12 +120,36 @@ fn the_first_task_is_shown_until_the_tests_have_a_result() {
         std::fs::write(folder.join(file), text).unwrap();
     }
     let task = "Task 1 in raft/docs/2a.md:2\n1. Choose timeouts.";
-    let mut screen = Screen::new(FirstTask::find(root.path(), None));
+    let mut screen = Screen::new(FirstTask::find(root.path(), None), Vec::new());
     assert!(shown(&mut screen).contains(task));
     screen.show_trouble(Trouble::Build("error: expected `;`".to_owned()));
     assert!(shown(&mut screen).starts_with("error: expected") && shown(&mut screen).contains(task));
     screen.show(standing("one", str::to_owned));
     assert!(!shown(&mut screen).contains(task));
+}
+
+#[test]
+fn errors_in_another_labs_crate_hide_the_task() {
+    let course = Course::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")).unwrap();
+    let place = "Task 1 in kvraft/single/docs/1a.md:13";
+    let task = FirstTask { introduction: String::new(), place: place.to_owned(), text: String::new() };
+    for (file, is_task_shown) in [
+        ("raft/src/election.rs", false),
+        ("kvraft/src/server.rs", false),
+        ("kvraft/single/src/server.rs", true),
+        ("tests/src/student_adapter.rs", true),
+    ] {
+        let during_first_build = Screen::new(Some(task.clone()), course.parts.clone());
+        let mut after_a_result = Screen::new(None, course.parts.clone());
+        after_a_result.show(standing("one", |_| place.to_owned()));
+        for mut screen in [during_first_build, after_a_result] {
+            screen.show_trouble(Trouble::Build(format!("error: expected `;`\n  --> {file}:9:2")));
+            let text = shown(&mut screen);
+            assert!(text.contains("expected `;`") && text.contains("1a.md") == is_task_shown, "{text}");
+            screen.show(standing("one", |_| place.to_owned()));
+            assert!(shown(&mut screen).contains(place));
+        }
+    }
 }
 
 #[test]
