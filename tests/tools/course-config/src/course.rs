@@ -7,6 +7,7 @@ use std::path::Path;
 
 use serde::Deserialize;
 
+use crate::dropped_parts::{self, DroppedParts};
 use crate::layout::{LAB_FILE, LABS};
 use crate::part::{PartOverride, in_order_of_needs};
 use crate::toml_file::TomlFile;
@@ -30,6 +31,8 @@ pub struct Course {
     /// The parts of the course, such as 2A, in the order in which students solve them.
     #[serde(skip)]
     pub parts: Vec<Part>,
+    #[serde(skip)]
+    pub(crate) dropped: DroppedParts,
     /// The manifests of all labs, in course order. In a starter, this includes labs whose code is not in the workspace.
     #[serde(skip)]
     pub labs: Vec<Lab>,
@@ -153,8 +156,8 @@ fn listed<T: serde::de::DeserializeOwned>(file: &TomlFile) -> Result<Option<Vec<
     file.get().map(|File { part }| part)
 }
 
-/// Returns the labs' parts with `overrides` applied. Dropping a part also drops the parts that depend on it.
-fn overridden(labs: &[Lab], overrides: Vec<PartOverride>) -> Result<Vec<Part>, String> {
+/// Returns the labs' parts with `overrides` applied, and the parts that they drop.
+fn overridden(labs: &[Lab], overrides: Vec<PartOverride>) -> Result<(Vec<Part>, DroppedParts), String> {
     let mut parts = Vec::from_iter(labs.iter().flat_map(|lab| &lab.parts).cloned());
     if parts.is_empty() {
         parts = Course::default().parts;
@@ -171,13 +174,8 @@ fn overridden(labs: &[Lab], overrides: Vec<PartOverride>) -> Result<Vec<Part>, S
         change.apply(part);
     }
     let mut parts = in_order_of_needs(parts);
-    for part in &parts {
-        if part.needs.iter().any(|needed| dropped.contains(needed)) {
-            dropped.push(part.name.clone());
-        }
-    }
-    parts.retain(|part| !dropped.contains(&part.name));
-    Ok(parts)
+    let dropped = dropped_parts::remove(&mut parts, dropped);
+    Ok((parts, dropped))
 }
 
 /// Rejects labs that share a name or a part name, because commands could not tell them apart.
@@ -255,7 +253,7 @@ impl Course {
         }
         let mut course: Self = file.get()?;
         if version == Some(VERSION) {
-            course.parts = overridden(&labs, listed(&file)?.unwrap_or_default())?;
+            (course.parts, course.dropped) = overridden(&labs, listed(&file)?.unwrap_or_default())?;
         } else {
             course.parts = listed(&file)?.unwrap_or_else(|| Self::default().parts);
             migration::complete_parts(&mut course.parts, &labs);
@@ -302,8 +300,9 @@ impl Course {
     ///
     /// # Errors
     ///
-    /// If `names` is empty or contains an unknown name.
+    /// If `names` is empty or contains an unknown or dropped part.
     pub fn select(&self, names: &[impl AsRef<str>]) -> Result<Vec<&Part>, String> {
+        self.reject_dropped(names)?;
         let names: Vec<String> = names.iter().map(|name| name.as_ref().to_lowercase()).collect();
         let all = Vec::from_iter(self.parts.iter().map(|part| part.name.as_str())).join(", ");
         match names.iter().find(|name| self.part(name).is_none()) {
@@ -414,6 +413,22 @@ mod tests {
         assert_eq!(names(&course), ["2a", "mr"]);
         let part = &course.parts[1];
         assert_eq!((part.optional, &*part.title, part.tests["a_mr"], part.tests["b_mr"]), (true, "t", 7, 2));
+    }
+
+    #[test]
+    fn naming_a_dropped_part_says_why_it_is_gone() {
+        let course = with_labs("version = 2\npart = [{ name = '2b', dropped = true }]");
+        for (part, reason) in [
+            ("2B", "tests/course.toml drops part 2b"),
+            ("px", "tests/course.toml drops part 2b, which part px depends on"),
+        ] {
+            assert_eq!(course.select(&[part]).unwrap_err(), format!("{reason}; the remaining parts are 2a, mr"));
+        }
+        for name in ["2b", "a_2b", "step_2b"] {
+            let hint = course.name_hint(Path::new(""), name, &["2a"], "cargo test");
+            assert_eq!(hint.as_deref(), Some("tests/course.toml drops part 2b"), "{name}");
+        }
+        assert!(course.select(&["2z"]).unwrap_err().contains("has no part `2z`"));
     }
 
     #[test]

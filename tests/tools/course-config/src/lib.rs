@@ -14,6 +14,7 @@
 
 mod course;
 mod dependencies;
+mod dropped_parts;
 pub mod handout;
 mod lab;
 pub mod layout;

@@ -19,7 +19,10 @@ impl Course {
     /// `parts` are the parts of the workspace at `root`. `command` is the test command, such as `cargo test`.
     pub fn name_hint(&self, root: &Path, name: &str, parts: &[&str], command: &str) -> Option<String> {
         let name = name.to_lowercase();
-        let mut lines = Vec::new();
+        let mut defined = self.labs.iter().flat_map(|lab| &lab.parts);
+        let named =
+            defined.find(|part| part.name == name || part.tests.contains_key(&name) || part.steps.contains(&name));
+        let mut lines = Vec::from_iter(named.and_then(|part| self.why_dropped(&part.name)));
         let own_part = self.parts.iter().find(|part| part.name == name || part.tests.contains_key(&name));
         if let Some(part) = own_part.filter(|part| !parts.contains(&part.name.as_str())) {
             lines.push(self.how_to_add(&part.name, parts));

@@ -57,7 +57,9 @@ impl Request {
         let root = workspace()?;
         let part = part.map(|part| part.to_lowercase());
         if let Some(part) = &part {
-            let all = Course::read(&root)?.parts.into_iter().map(|part| part.name).collect();
+            let course = Course::read(&root)?;
+            course.reject_dropped(&[part])?;
+            let all = course.parts.into_iter().map(|part| part.name).collect();
             let own: Vec<String> = Metadata::read(&root)?.parts.unwrap_or(all);
             if !own.iter().any(|own| own.eq_ignore_ascii_case(part)) {
                 return Err(format!("this workspace has no part `{part}`; choose one of {}", own.join(", ")));

@@ -39,6 +39,7 @@ impl Workspace {
     }
 
     pub(crate) fn select(&self, names: &[String]) -> Result<Vec<&Part>, String> {
+        self.course.reject_dropped(names)?;
         let is_named = |part: &Part, name: &String| part.name.eq_ignore_ascii_case(name);
         if let Some(name) = names.iter().find(|name| !self.parts.iter().any(|part| is_named(part, name))) {
             let own = Vec::from_iter(self.parts.iter().map(|part| &*part.name)).join(", ");
