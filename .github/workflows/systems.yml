@@ -27,7 +27,7 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - name: Install Rust
         run: rustup toolchain install stable --profile minimal --no-self-update && rustup default stable
       - name: Run all graded parts, each seed twice
@@ -38,7 +38,7 @@ jobs:
         run: |
           cargo lab run 2a 2b 2c 2d --seeds 2 --json >runs.ndjson
           jq -r 'select(.hash) | [.test, .seed, .hash] | join(" ")' runs.ndjson | tr -d '\r' >hashes.txt
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.os }}
           path: hashes.txt
@@ -79,7 +79,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 5
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
       - name: Compare the hashes with those of Linux
         run: |
           test -s ubuntu-latest/hashes.txt

@@ -25,7 +25,7 @@ jobs:
       matrix:
         rust: [stable, "1.100", beta]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - name: Install Rust
         run: rustup toolchain install ${{ matrix.rust }} --profile minimal --no-self-update && rustup default ${{ matrix.rust }}
       - uses: Swatinem/rust-cache@v2
@@ -40,7 +40,7 @@ jobs:
       matrix:
         stage: [lints, upgrade]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # The upgrade check builds an earlier release from the history.
       - name: Install Rust
@@ -48,7 +48,7 @@ jobs:
       - uses: Swatinem/rust-cache@v2
         with:
           key: ${{ matrix.stage }}
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         if: matrix.stage == 'lints'
         with:
           node-version-file: .node-version

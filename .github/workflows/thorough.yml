@@ -31,10 +31,10 @@ jobs:
         run: |
           rm -rf /unused/android/* /unused/dotnet/*
           df -h .
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # The upgrade check builds an earlier release from the history.
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version-file: .node-version
       - uses: mamba-org/setup-micromamba@v3
