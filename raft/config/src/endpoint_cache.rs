@@ -1,5 +1,7 @@
 //! Caches the RPC endpoints for the servers of a cluster, including servers that are added later.
 
+#![allow(clippy::disallowed_types, reason = "the lock is never held across a simulator operation")]
+
 use std::collections::BTreeMap;
 
 use labrpc::ClientEnd;

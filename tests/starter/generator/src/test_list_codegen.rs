@@ -138,7 +138,9 @@ pub fn outdated_files(root: &Path) -> Result<Files, String> {
             ));
         }
         for (copy, name) in lab.copies.iter().flat_map(|copy| copy.files.iter().map(move |name| (copy, name))) {
-            let original = fs::read(root.join(&copy.from).join(name));
+            // The original may itself be a copy that is about to be updated.
+            let from = Path::new(&copy.from).join(name);
+            let original = files.get(&from).cloned().map_or_else(|| fs::read(root.join(&from)), Ok);
             let original = original.map_err(|error| {
                 format!("{}/{name}: {error}; correct `[[copy]]` in {}/{LAB_FILE}", copy.from, lab.folder)
             })?;

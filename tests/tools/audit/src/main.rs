@@ -15,7 +15,7 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 use course::catalog::{Edit, make_edits};
 use runner::cli;
-use starter::{PackageArguments, Sources, StarterArguments};
+use starter::{Files, PackageArguments, Sources, StarterArguments};
 use tests::suites::Registry;
 
 use self::book_command::Book;
@@ -43,7 +43,7 @@ enum Verb {
     Bugs(Bugs),
     /// Regenerate files from the lab manifests
     ///
-    /// Updates the lists of labs, parts and tests, and copies provided files into the skeletons.
+    /// Updates the lists of labs, parts and tests and clippy's lists, and copies provided files into the skeletons.
     Generate,
     Habits(Habits),
     Mutants(Mutants),
@@ -83,9 +83,14 @@ fn apply(file: &Path, workspace: &Path) -> Result<ExitCode, String> {
 
 fn generate() -> Result<ExitCode, String> {
     let root = cli::workspace()?;
+    // Write clippy's lists first, because the lab manifests copy them.
+    let mut lists = Files::from([(std_uses::CLIPPY_FILE.into(), std_uses::clippy_configuration().into_bytes())]);
+    lists.retain(|path, wanted| !std::fs::read(root.join(path)).is_ok_and(|there| there == *wanted));
+    starter::write_over(&lists, &root)?;
+
     let files = starter::outdated_files(&root)?;
     starter::write_over(&files, &root)?;
-    let written = String::from_iter(files.keys().map(|path| format!("wrote {}\n", path.display())));
+    let written = String::from_iter(lists.keys().chain(files.keys()).map(|path| format!("wrote {}\n", path.display())));
     cli::print(if written.is_empty() { "all generated files are up to date\n" } else { &written });
     Ok(ExitCode::SUCCESS)
 }

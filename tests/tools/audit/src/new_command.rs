@@ -15,12 +15,13 @@ use runner::cli;
 use starter::Files;
 
 /// The path of each file in the new lab's folder, with its contents. Both may contain placeholders.
-const TEMPLATE: [(&str, &str); 12] = [
+const TEMPLATE: [(&str, &str); 13] = [
     (LAB_FILE, include_str!("../lab-template/lab.toml.in")),
     ("Cargo.toml", include_str!("../lab-template/Cargo.toml.in")),
     ("README.md", include_str!("../lab-template/README.md.in")),
     ("bugs/{{part}}01-missing-sync.bug", include_str!("../lab-template/bugs/missing-sync.bug.in")),
     ("checks/Cargo.toml", include_str!("../lab-template/checks/Cargo.toml.in")),
+    ("checks/clippy.toml", include_str!("../lab-template/checks/clippy.toml.in")),
     ("checks/src/cluster.rs", include_str!("../lab-template/checks/src/cluster.rs.in")),
     ("checks/src/lib.rs", include_str!("../lab-template/checks/src/lib.rs.in")),
     ("docs/{{part}}.md", include_str!("../lab-template/docs/handout.md.in")),

@@ -1,9 +1,10 @@
 //! Finds calls that the grader's sandbox blocks because they access the host's files, network, processes or
 //! environment.
 
+use crate::ALLOW;
+use crate::mentions::{Mention, mentions};
 use crate::names::Names;
 use crate::tokens::Tree;
-use crate::{ALLOW, calls};
 
 /// The kind of host resource that a call accesses.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -63,11 +64,9 @@ pub(crate) const ACCESSES: [(&str, Access); 36] = [
 /// returns the text of a file.
 pub fn find_accesses(lib: &str, read: &dyn Fn(&str) -> Option<String>) -> Vec<(Access, String, usize)> {
     let tree = Tree::read(lib, read);
-    let access_of = |item: &str, is_call: bool| {
-        ACCESSES.iter().find(|(call, _)| is_call && *call == item).map(|(_, access)| *access)
-    };
     let mut found = Vec::new();
-    for (access, place) in calls::find_items(&tree.tokens, &Names::of(&tree), &access_of) {
+    for Mention { item, is_call, place, .. } in mentions(&tree.tokens, &Names::of(&tree)) {
+        let Some(&(_, access)) = ACCESSES.iter().find(|(call, _)| is_call && *call == item) else { continue };
         let (file, text) = &tree.files[place.file];
         if !text.lines().nth(place.line.saturating_sub(1)).is_some_and(|line| line.contains(ALLOW)) {
             found.push((access, file.clone(), place.line));

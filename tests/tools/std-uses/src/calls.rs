@@ -1,115 +1,108 @@
-//! Finds uses of the real clock, OS threads, OS randomness, and locks that block OS threads.
+//! Finds the uses of the items in `table.rs`.
 
 use crate::Kind;
-use crate::names::Names;
-use crate::tokens::{Place, Token, before, next, path, text};
+use crate::mentions::{Mention, mentions};
+use crate::names::{Names, is_within};
+use crate::table::{ESCAPES, When};
+use crate::tokens::{Place, Token, path};
 
-/// The functions whose calls are reported. Merely naming a type such as `Instant` is harmless.
-pub(crate) const CALLS: [(&str, Kind); 42] = [
-    ("std::thread::sleep", Kind::Sleep),
-    ("std::thread::sleep_ms", Kind::Sleep),
-    ("std::thread::spawn", Kind::Thread),
-    ("std::thread::scope", Kind::Thread),
-    ("std::thread::Builder::new", Kind::Thread),
-    ("std::time::Instant::now", Kind::Clock),
-    ("std::time::SystemTime::now", Kind::Clock),
-    ("std::time::UNIX_EPOCH::elapsed", Kind::Clock),
-    ("std::time::SystemTime::UNIX_EPOCH::elapsed", Kind::Clock),
-    ("std::hash::RandomState::new", Kind::Random),
-    ("std::hash::RandomState::default", Kind::Random),
-    ("std::collections::hash_map::RandomState::new", Kind::Random),
-    ("std::collections::hash_map::RandomState::default", Kind::Random),
-    ("rand::rng", Kind::Random),
-    ("rand::thread_rng", Kind::Random),
-    ("rand::make_rng", Kind::Random),
-    ("rand::random", Kind::Random),
-    ("rand::random_bool", Kind::Random),
-    ("rand::random_range", Kind::Random),
-    ("rand::random_ratio", Kind::Random),
-    ("rand::rngs::ThreadRng::default", Kind::Random),
-    ("rand::rngs::StdRng::from_entropy", Kind::Random),
-    ("rand::rngs::StdRng::from_os_rng", Kind::Random),
-    ("rand::rngs::SmallRng::from_entropy", Kind::Random),
-    ("rand::rngs::SmallRng::from_os_rng", Kind::Random),
-    ("fastrand::Rng::new", Kind::Random),
-    ("fastrand::f64", Kind::Random),
-    ("fastrand::u32", Kind::Random),
-    ("fastrand::u64", Kind::Random),
-    ("fastrand::usize", Kind::Random),
-    ("std::thread::park", Kind::Lock),
-    ("std::thread::park_timeout", Kind::Lock),
-    ("std::sync::mpsc::channel", Kind::Channel),
-    ("std::sync::mpsc::sync_channel", Kind::Channel),
-    ("crossbeam_channel::bounded", Kind::Channel),
-    ("crossbeam_channel::unbounded", Kind::Channel),
-    ("crossbeam_channel::after", Kind::Channel),
-    ("crossbeam_channel::tick", Kind::Channel),
-    ("crossbeam::channel::bounded", Kind::Channel),
-    ("crossbeam::channel::unbounded", Kind::Channel),
-    ("crossbeam::channel::after", Kind::Channel),
-    ("crossbeam::channel::tick", Kind::Channel),
+/// The items that read or change a setting of the whole process. A static that guards one is meant to outlive a run.
+const PROCESS_SETTINGS: [&str; 8] = [
+    "std::env",
+    "std::panic::set_hook",
+    "log::set_logger",
+    "log::set_boxed_logger",
+    "log::set_max_level",
+    "tracing::subscriber::set_global_default",
+    "env_logger",
+    "tracing_subscriber",
 ];
 
-/// The lock types. Every mention is reported, because `#[derive(Default)]` creates a lock without an explicit call.
-pub(crate) const LOCKS: [&str; 10] = [
-    "std::sync::Mutex",
-    "std::sync::RwLock",
-    "std::sync::Condvar",
-    "std::sync::Barrier",
-    "parking_lot::Mutex",
-    "parking_lot::FairMutex",
-    "parking_lot::ReentrantMutex",
-    "parking_lot::RwLock",
-    "parking_lot::RecursiveRwLock",
-    "parking_lot::Condvar",
-];
+/// The common items and methods at which the simulator may switch threads.
+const SWITCHING_ITEMS: [&str; 2] = ["labsim::thread", "labsim::time::Instant"];
+const SWITCHING_METHODS: [&str; 4] = ["call", "lock", "recv", "send"];
 
 pub(crate) fn find(tokens: &[Token], names: &Names<'_>) -> Vec<(Kind, Place)> {
-    find_items(tokens, names, &|item, is_call| {
-        let call = CALLS.iter().find(|(call, _)| is_call && *call == item).map(|(_, kind)| *kind);
-        call.or(is_of_lock(item).then_some(Kind::Lock))
-    })
-}
-
-/// Finds the external items that `kind_of` classifies. `kind_of` receives an item's path and whether it may be a call.
-pub(crate) fn find_items<K>(
-    tokens: &[Token],
-    names: &Names<'_>,
-    kind_of: &dyn Fn(&str, bool) -> Option<K>,
-) -> Vec<(K, Place)> {
-    let (mut found, mut at) = (Vec::new(), 0);
-    while let Some(token) = tokens.get(at) {
-        if token.text == "use" {
-            at = next(tokens, at, &[";"]);
-            continue;
+    let code = Code { names, method_calls: method_calls(tokens) };
+    let mut found = Vec::new();
+    for mention in mentions(tokens, names) {
+        for escape in ESCAPES {
+            let Some(path) = escape.paths.iter().find(|path| is_within(&mention.item, path)) else { continue };
+            let member = mention.item[path.len()..].trim_start_matches("::");
+            let reported = escape.scan.iter().filter(|(when, _)| code.is_used(*when, &mention, member));
+            found.extend(reported.map(|(_, kind)| (*kind, mention.place)));
         }
-        found.extend(find_items(&token.inner, names, kind_of));
-        let (mut path, end) = path(tokens, at);
-        // Handle the forms `UNIX_EPOCH.elapsed()` and `<Instant>::now()`.
-        match (text(tokens, end), text(tokens, end + 1)) {
-            (".", "elapsed") => path.push("elapsed"),
-            (">", "::") => path.push(text(tokens, end + 2)),
-            _ => {}
-        }
-        // A single name that is not called may be a variable.
-        let is_call = path.len() > 1 || text(tokens, end) == "(";
-        let is_item = is_call || token.text.starts_with(char::is_uppercase);
-        if token.is_word() && is_item && ![".", "fn"].contains(&before(tokens, at)) {
-            let item = names.resolve(&path, token.scope);
-            found.extend(kind_of(&item, is_call).map(|kind| (kind, token.place)));
-        }
-        // Do not treat a keyword as the start of a path, as in `return ::std::time::Instant::now()`.
-        at = if token.is_word() && !is_keyword(&token.text) { end } else { at + 1 };
     }
     found
 }
 
-/// True if the path is a lock's type, or one of its functions.
-fn is_of_lock(item: &str) -> bool {
-    LOCKS.iter().any(|lock| item.strip_prefix(lock).is_some_and(|rest| rest.is_empty() || rest.starts_with("::")))
+/// The parts of a crate that decide whether a mention is harmless.
+struct Code<'a> {
+    names: &'a Names<'a>,
+    method_calls: Vec<MethodCall<'a>>,
 }
 
-/// Returns true for a keyword that can precede an expression.
-pub(crate) fn is_keyword(word: &str) -> bool {
-    ["break", "else", "if", "in", "match", "move", "mut", "return", "while"].contains(&word)
+struct MethodCall<'a> {
+    /// The token before the dot.
+    receiver: &'a str,
+    method: &'a str,
+    arguments: &'a [Token],
+}
+
+impl Code<'_> {
+    /// Returns true if `mention` is a use of the sort `when`. `member` is the rest of its path after the table's item.
+    fn is_used(&self, when: When, mention: &Mention<'_>, member: &str) -> bool {
+        match when {
+            When::Named => true,
+            When::Called => mention.is_call && member.is_empty(),
+            When::Calls(functions) => mention.is_call && functions.contains(&member),
+            When::InStatic => mention.in_static.is_some_and(|declaration| self.leaks_between_runs(declaration)),
+            When::OutsideStatic => mention.in_static.is_none(),
+            When::MayWait => {
+                mention.in_static.is_none() && self.method_calls.iter().any(|call| self.may_wait_for_cell(call))
+            }
+        }
+    }
+
+    /// Returns false if labsim resets the static with this `declaration`, or if it holds a setting of the process.
+    fn leaks_between_runs(&self, declaration: &[Token]) -> bool {
+        let Some(name) = declaration.first() else { return false };
+        let (outer_type, _) = path(declaration, 2);
+        if is_within(&self.names.resolve(&outer_type, name.scope), "labsim") {
+            return false;
+        }
+        // The value comes from the declaration, or from an argument of a method such as `get_or_init`.
+        let calls = self.method_calls.iter().filter(|call| call.receiver == name.text);
+        let mut sources = calls.map(|call| call.arguments).chain([declaration]);
+        !sources.any(|tokens| self.mentions_any(tokens, &PROCESS_SETTINGS))
+    }
+
+    /// Returns true if `tokens` name one of the `items`, or something inside one.
+    fn mentions_any(&self, tokens: &[Token], items: &[&str]) -> bool {
+        mentions(tokens, self.names).iter().any(|used| items.iter().any(|item| is_within(&used.item, item)))
+    }
+
+    /// Returns true if `call` may block on a `OnceLock` that is not a static. `get_or_init` blocks only if the simulator
+    /// switches threads inside the initializer.
+    fn may_wait_for_cell(&self, call: &MethodCall<'_>) -> bool {
+        match call.method {
+            _ if call.receiver.starts_with(char::is_uppercase) => false,
+            "wait" => call.arguments.is_empty(),
+            "get_or_init" => {
+                self.mentions_any(call.arguments, &SWITCHING_ITEMS)
+                    || method_calls(call.arguments).iter().any(|inner| SWITCHING_METHODS.contains(&inner.method))
+            }
+            _ => false,
+        }
+    }
+}
+
+fn method_calls(tokens: &[Token]) -> Vec<MethodCall<'_>> {
+    let mut calls = Vec::from_iter(tokens.iter().flat_map(|token| method_calls(&token.inner)));
+    for [receiver, dot, method, arguments] in tokens.array_windows() {
+        if dot.text == "." && arguments.text == "(" {
+            calls.push(MethodCall { receiver: &receiver.text, method: &method.text, arguments: &arguments.inner });
+        }
+    }
+    calls
 }

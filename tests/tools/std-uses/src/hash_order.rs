@@ -3,8 +3,8 @@
 //! Lookups are not reported. Neither is an iteration whose result is clearly independent of the order, such as a count,
 //! a sum, a list that is sorted afterward, or a loop that calls no functions.
 
-use crate::calls::is_keyword;
 use crate::hash_types::{HashTypes, Shape, WRAPPERS};
+use crate::mentions::is_keyword;
 use crate::names::Names;
 use crate::tokens::{Place, Token, before, between, list, next, next_in_type, path, text};
 

@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::names::Names;
+use crate::table::{HASH_MAP, HASH_SET};
 use crate::tokens::{ENCODED, Place, SKIPPED, Token, before, between, list, next, next_in_type, path, text};
 
-pub(crate) const HASH_MAP: &str = "std::collections::HashMap";
-pub(crate) const HASH_SET: &str = "std::collections::HashSet";
 /// The wrapper types, which have the same shape as the type that they wrap.
 pub(crate) const WRAPPERS: [&str; 14] = [
     "Arc",
@@ -59,7 +58,7 @@ impl<'a> HashTypes<'a> {
 
     /// Returns the number of type arguments of the hash table that `path` names, or `None` if it is not a hash table.
     pub(crate) fn table(&self, path: &[&str], scope: usize) -> Option<usize> {
-        match self.names.resolve(path, scope).replace("::hash_map::", "::").replace("::hash_set::", "::").as_str() {
+        match self.names.resolve(path, scope).as_str() {
             HASH_MAP => Some(2),
             HASH_SET => Some(1),
             _ => None,

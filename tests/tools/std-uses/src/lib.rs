@@ -1,28 +1,35 @@
-//! Finds the places where a crate uses OS randomness or std's locks, channels, clock, sleep, threads or hash order.
+//! Finds the places where a crate uses something that escapes the simulator, such as std's locks, clock or threads.
 //!
 //! On Linux, the tests intercept most of these calls at run time. Interception is unavailable on other systems,
-//! however, and even on Linux a lock or channel goes undetected until a thread blocks on it. The tests therefore also
-//! scan the student's sources. The scan operates on tokens, so it covers macro arguments and ignores comments and
-//! strings.
+//! however, and even on Linux a lock or channel goes undetected until a thread blocks on it, and a static or a
+//! thread-local is never detected. The tests therefore also scan the student's sources. The scan operates on tokens, so
+//! it covers macro arguments and ignores comments and strings.
 //!
 //! | File (in reading order) | Purpose |
 //! |---|---|
+//! | `table.rs` | Lists everything that escapes the simulator |
+//! | `clippy.rs` | Formats that table as a `clippy.toml` |
 //! | `tokens.rs` | Parses a crate's modules into a single token tree, excluding test-only code |
 //! | `names.rs` | Resolves imports, aliases and globs |
-//! | `calls.rs` | Finds uses of std's functions and locks |
+//! | `mentions.rs` | Lists the paths that refer to other crates |
+//! | `calls.rs` | Finds uses of the table's items |
 //! | `access.rs` | Finds calls that the grader's sandbox blocks, so that `lab submit` can warn about them |
 //! | `hash_types.rs`, `hash_order.rs` | Find hash tables and the code that depends on their order |
 //!
 //! This crate does no type checking. It tracks hash tables by the names of variables, fields and functions, so it loses
-//! track of a table that passes through generic code.
+//! track of a table that passes through generic code. It also misses an atomic that a static holds inside one of the
+//! crate's own types, unless the static's declaration names the atomic's type.
 //!
 //! Boundary: this crate takes source text and returns source locations. It knows nothing about lab tests or reports.
 
 mod access;
 mod calls;
+mod clippy;
 mod hash_order;
 mod hash_types;
+mod mentions;
 mod names;
+mod table;
 #[cfg(test)]
 mod tests;
 mod tokens;
@@ -30,6 +37,7 @@ mod tokens;
 use serde::{Deserialize, Serialize};
 
 pub use self::access::{Access, find_accesses};
+pub use self::clippy::{CLIPPY_FILE, clippy_configuration};
 
 /// Makes cargo rebuild this crate for each workspace that shares a build folder; see `.cargo/config.toml`.
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
@@ -50,10 +58,25 @@ pub enum Kind {
     HashOrder,
     /// Random numbers seeded by the operating system.
     Random,
-    /// A lock, `Condvar` or `Barrier` from std or parking_lot, or std's `park`.
+    /// A lock or another blocking type from std or parking_lot, or std's `park`.
     Lock,
     /// A channel from std or crossbeam.
     Channel,
+    /// A static whose value survives from one run to the next.
+    Static,
+    /// std's `thread_local!` or `thread::current`, which treat all simulated threads as one.
+    ThreadLocal,
+    /// `std::thread::yield_now`.
+    Yield,
+    /// The process ID, or the number of processors.
+    Machine,
+}
+
+impl Kind {
+    /// Returns true if, on Linux, the tests either simulate this facility or fail every run that uses it.
+    pub fn is_intercepted(self) -> bool {
+        matches!(self, Self::Sleep | Self::Thread | Self::Clock | Self::HashOrder | Self::Random)
+    }
 }
 
 /// One use of std in a source file.
@@ -75,9 +98,9 @@ pub fn find(lib: &str, read: &dyn Fn(&str) -> Option<String>) -> Vec<StdUse> {
     find_kinds(lib, read, &|_| true)
 }
 
-/// Like [`find`], but returns only locks and channels, which is faster.
-pub fn find_blocking(lib: &str, read: &dyn Fn(&str) -> Option<String>) -> Vec<StdUse> {
-    find_kinds(lib, read, &|kind| matches!(kind, Kind::Lock | Kind::Channel))
+/// Like [`find`], but omits the kinds that Linux intercepts, which is faster.
+pub fn find_unintercepted(lib: &str, read: &dyn Fn(&str) -> Option<String>) -> Vec<StdUse> {
+    find_kinds(lib, read, &|kind| !kind.is_intercepted())
 }
 
 fn find_kinds(lib: &str, read: &dyn Fn(&str) -> Option<String>, is_wanted: &dyn Fn(Kind) -> bool) -> Vec<StdUse> {

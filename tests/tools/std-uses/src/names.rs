@@ -4,9 +4,11 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::access::ACCESSES;
-use crate::calls::{CALLS, LOCKS};
-use crate::hash_types::{HASH_MAP, HASH_SET};
+use crate::table::{ESCAPES, REEXPORTS};
 use crate::tokens::{Token, Tree, before, between, list, next, next_in_type, path, text};
+
+/// The module of labsim that takes precedence over the `rand` crate when a glob imports it.
+const LABSIM_RAND: &str = "labsim::rand";
 
 #[derive(Clone)]
 enum Meaning<'a> {
@@ -43,11 +45,14 @@ type Lookups = BTreeMap<(usize, String, bool), Option<Target>>;
 pub(crate) struct Names<'a> {
     scopes: Vec<Scope<'a>>,
     known: RefCell<BTreeMap<(usize, String), String>>,
+    /// The crate that provides a macro that is not imported by name. `#[macro_use] extern crate labsim;` changes it.
+    pub(crate) source_of_macros: &'static str,
 }
 
 impl<'a> Names<'a> {
     pub(crate) fn of(tree: &'a Tree) -> Self {
-        let mut names = Self { scopes: vec![Scope::default(); tree.blocks + 1], known: RefCell::default() };
+        let scopes = vec![Scope::default(); tree.blocks + 1];
+        let mut names = Self { scopes, known: RefCell::default(), source_of_macros: "std" };
         names.scopes[0].is_module = true;
         names.declare(&tree.tokens, 0, false);
         names
@@ -80,6 +85,7 @@ impl<'a> Names<'a> {
                 "crate" if before(tokens, at) == "extern" && text(tokens, at + 2) == "as" => {
                     own.names.insert(text(tokens, at + 3), (Meaning::Import(vec![name]), true));
                 }
+                "crate" if before(tokens, at) == "extern" && name == "labsim" => self.source_of_macros = "labsim",
                 "type" if !is_associated => {
                     let (path, _) = path(tokens, next_in_type(tokens, at, &["=", ";"]) + 1);
                     own.names.insert(name, (Meaning::Import(path), is_pub));
@@ -125,7 +131,7 @@ impl<'a> Names<'a> {
                 (None, _) => self.first(name, from, is_last, lookups),
                 (Some(Target::Module(module)), "super") => self.above(module),
                 (Some(Target::Module(module)), _) => self.member(module, name, from, lookups).unwrap_or(Target::Own),
-                (Some(Target::Foreign(path)), _) => Target::Foreign(format!("{path}::{name}")),
+                (Some(Target::Foreign(path)), _) => Target::Foreign(joined(&path, name)),
                 (Some(Target::Own), _) => Target::Own,
             });
         }
@@ -170,7 +176,7 @@ impl<'a> Names<'a> {
                 match self.follow(path, scope, lookups) {
                     Target::Module(module) => self.member(module, name, scope, lookups),
                     Target::Foreign(path) => {
-                        Some(format!("{path}::{name}")).filter(|path| is_known(path)).map(Target::Foreign)
+                        is_known(&format!("{path}::{name}")).then(|| Target::Foreign(joined(&path, name)))
                     }
                     Target::Own => None,
                 }
@@ -198,11 +204,21 @@ impl<'a> Scope<'a> {
     }
 }
 
+/// Returns the path of the member `name` of the external item `parent`, spelled as in the table.
+fn joined(parent: &str, name: &str) -> String {
+    let path = format!("{parent}::{name}");
+    REEXPORTS.iter().find(|(other, _)| *other == path).map_or(path, |(_, listed)| (*listed).to_owned())
+}
+
 /// Returns true if the scan looks for this item or one inside it. External globs are assumed to import only these.
 fn is_known(path: &str) -> bool {
+    let escapes = ESCAPES.iter().flat_map(|escape| escape.paths).copied();
+    let reexports = REEXPORTS.iter().map(|(other, _)| *other);
     let accesses = ACCESSES.iter().map(|(call, _)| *call);
-    let mut known = CALLS.iter().map(|(call, _)| *call).chain(LOCKS).chain(accesses).chain([HASH_MAP, HASH_SET]);
-    known.any(|known| known.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with("::")))
-        || path.ends_with("collections::hash_map")
-        || path.ends_with("collections::hash_set")
+    escapes.chain(reexports).chain(accesses).chain([LABSIM_RAND]).any(|known| is_within(known, path))
+}
+
+/// Returns true if `path` is `parent`, or names something inside it.
+pub(crate) fn is_within(path: &str, parent: &str) -> bool {
+    path.strip_prefix(parent).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
 }

@@ -4,6 +4,7 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::table::{ESCAPES, Item, When};
 
 fn found_in(files: &[(&str, &str)]) -> Vec<StdUse> {
     find("src/lib.rs", &|path| files.iter().find(|(name, _)| *name == path).map(|(_, text)| (*text).to_owned()))
@@ -27,6 +28,88 @@ fn check_files(files: &[(&str, &str)]) {
 fn check(source: &str) {
     check_files(&[("src/lib.rs", source)]);
     check_files(&[("src/lib.rs", &format!("\u{feff}{}", source.replace('\n', "\r\n")))]);
+}
+
+#[test]
+fn the_samples_are_reported_as_marked() {
+    check(include_str!("../samples/escaping.rs"));
+    check(include_str!("../samples/harmless.rs"));
+}
+
+/// Returns the ways to import the item at `path`. Each is an import, and the name that the item then has.
+fn imports_of(path: &str) -> Vec<(String, String)> {
+    let segments = Vec::from_iter(path.split("::"));
+    let mut imports = vec![(String::new(), path.to_owned()), (String::new(), format!("::{path}"))];
+    for count in 1..=segments.len() {
+        let imported = segments[..count].join("::");
+        let rest = String::from_iter(segments[count..].iter().map(|name| format!("::{name}")));
+        imports.push((format!("use {imported};"), segments[count - 1..].join("::")));
+        imports.push((format!("use {{{imported} as Other}};"), format!("Other{rest}")));
+        imports.push((format!("mod own {{ pub use {imported} as Other; }} use own::*;"), format!("Other{rest}")));
+        // A glob cannot import the functions of a type.
+        if count < segments.len() && segments[count - 1].starts_with(char::is_lowercase) {
+            imports.push((format!("use {imported}::*;"), segments[count..].join("::")));
+        }
+    }
+    imports
+}
+
+#[test]
+fn every_row_of_the_table_is_found_however_it_is_imported() {
+    for escape in ESCAPES {
+        for (import, name) in escape.paths.iter().flat_map(|path| imports_of(path)) {
+            for (when, kind) in escape.scan {
+                let code = match when {
+                    When::Called if escape.item == Item::Macro => format!("{name}! {{}}"),
+                    When::Called => format!("fn f() {{ {name}(); }}"),
+                    When::Calls(functions) => format!("fn f() {{ {name}::{}(); }}", functions[0]),
+                    When::InStatic => format!("static S: {name} = make();"),
+                    When::Named | When::OutsideStatic => format!("struct S(Arc<{name}>);"),
+                    When::MayWait => format!("fn f(cell: &{name}) {{ cell.wait(); }}"),
+                };
+                let found = found_in(&[("src/lib.rs", &format!("{import}\n{code}"))]);
+                let found = Vec::from_iter(found.iter().map(|one| (one.kind, one.line)));
+                assert_eq!(found, [(*kind, 2)], "{import} {code}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_static_is_found_unless_it_is_reset_or_holds_a_setting_of_the_process() {
+    check(
+        "use std::sync::{atomic::*, LazyLock, Once, OnceLock};
+        type Id = AtomicI64;
+        static NEXT: Id = Id::new(0); //~ Static
+        static IDS: Ids = Ids { next: AtomicU32::new(0) }; //~ Static
+        static DEBUG: LazyLock<bool> = LazyLock::new(|| std::env::var(\"DEBUG\").is_ok());
+        static PER_RUN: labsim::sync::LazyLock<AtomicU8> = labsim::sync::LazyLock::new(Default::default);
+        labsim::thread_local! { static PER_THREAD: AtomicU8 = AtomicU8::new(0); }
+        struct Raft { name: &'static str, is_dead: AtomicBool, this: OnceLock<Weak<Raft>> }
+        fn f(raft: &Raft) {
+            static LEVEL: OnceLock<bool> = OnceLock::new();
+            static LOGGER: Once = Once::new();
+            static STARTED: Once = Once::new(); //~ Static
+            let count = AtomicU64::new(0);
+            LEVEL.get_or_init(|| { use std::env::var; var(\"LEVEL\").is_ok() });
+            LOGGER.call_once(|| log::set_logger(&Printer).unwrap());
+            STARTED.call_once(start);
+            raft.this.get_or_init(|| labsim::sync::Arc::downgrade(raft));
+            changed.wait(&mut guard);
+        }",
+    );
+    check("fn f(cell: &std::sync::OnceLock<u8>) { cell.get_or_init(|| state.lock().id); } //~ Lock");
+}
+
+#[test]
+fn a_thread_local_is_stds_unless_labsims_macro_is_in_scope() {
+    check(
+        "thread_local!(); //~ ThreadLocal
+        mod imported { use labsim::std_like::thread_local; thread_local!(); }
+        mod other_glob { use labsim::sync::*; thread_local! {} } //~ ThreadLocal
+        fn f(thread_local: u8) { thread_local != 1; }",
+    );
+    check("#[macro_use] extern crate labsim; mod inner { thread_local!(); }");
 }
 
 #[test]

@@ -8,6 +8,7 @@ mod build_consistency;
 mod call_commands;
 mod call_explanations;
 mod changed_paths;
+mod clippy_lists;
 mod copied_file_freshness;
 mod course_file;
 mod crate_graph;

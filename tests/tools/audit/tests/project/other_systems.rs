@@ -6,6 +6,7 @@ use std::fs;
 use std::path::Path;
 
 use course::cli_testing::Cli;
+use course::habits::{load, programs};
 use course_config::{COURSE_FILE, Course};
 use serde_json::Value;
 use starter::{Files, Sources, Starter, collect, write_over};
@@ -99,8 +100,11 @@ fn the_project_and_the_starter_have_the_same_valid_container() {
     assert!(bytes == starter.files()[Path::new(path)], "the copy in tests/starter/templates differs");
     let container: Value = serde_json::from_slice(&bytes).unwrap();
     // These properties are in the reference at containers.dev.
-    let known = ["name", "image", "capAdd", "hostRequirements", "updateContentCommand", "waitFor", "customizations"];
-    assert!(container.as_object().unwrap().keys().all(|key| known.contains(&key.as_str())), "{container}");
+    let known = "name image capAdd hostRequirements onCreateCommand updateContentCommand waitFor customizations";
+    assert!(container.as_object().unwrap().keys().all(|key| known.split(' ').any(|own| own == key)), "{container}");
+    // The image's default toolchain has a fixed version, which may be too old and which `rustup update` would keep.
+    let setup = container["onCreateCommand"].as_str().unwrap_or_default();
+    assert!(setup.starts_with("rustup toolchain install stable") && setup.ends_with("&& rustup default stable"));
     // A Codespaces prebuild stops after this command. Without a prebuild, the editor opens before the build has ended.
     assert!(container["updateContentCommand"].as_str().is_some_and(|command| command.starts_with("cargo build")));
     assert_eq!(container["waitFor"], "onCreateCommand");
@@ -158,6 +162,17 @@ fn uses_of_std_are_reported_and_cost_nothing() {
         "use labsim::sync::",
     ]);
 
+    // So are the other uses that no system intercepts.
+    lab.write(
+        "mine/src/timer.rs",
+        "use std::{sync::atomic::AtomicI64, thread};\nstatic ID: AtomicI64 = AtomicI64::new(0);\n\
+         fn f() { thread::yield_now(); thread::current(); std::process::id(); }",
+    );
+    let codes = ["warning[std-static]", "warning[std-yield]", "warning[std-thread-local]", "warning[machine-value]"];
+    run(&lab.with("LAB_STD_USES", "")).warns(&codes);
+    lab.write("mine/src/timer.rs", "struct Votes(std::sync::Mutex<u8>);");
+    run(&lab.with("LAB_STD_USES", "")).warns(&["warning[std-lock]"]);
+
     // The warning is repeated from the cache, and neither a damaged nor a stale entry hides it.
     let lab = lab.with("LAB_STD_USES", "");
     let entry = "target/lab-cache-1/std-uses-mine";
@@ -171,23 +186,33 @@ fn uses_of_std_are_reported_and_cost_nothing() {
     run(&lab).warns(&["--> mine/src/timer.rs:1:13"]);
 }
 
-/// Checks for false positives in the alternative solutions and skeletons, whose style differs from the reference.
+/// Checks for false positives in the solutions, the habits, the skeletons and the adapter for raft-rs.
 #[test]
-fn no_other_correct_program_is_warned_of() {
-    let skeletons = ["raft/skeleton/src", "kvraft/shards/skeleton/src"];
-    for folder in [
-        "tests/suites/raft/solutions/actor",
-        "tests/suites/raft/solutions/handout",
-        "tests/suites/kv/solutions/handout",
-    ]
-    .into_iter()
-    .chain(skeletons)
-    {
+fn no_correct_program_is_warned_of() {
+    let course = Course::read(root()).unwrap();
+    let packages = BTreeSet::from_iter(course.parts.iter().map(|part| &part.package));
+    let own = packages.iter().flat_map(|package| [format!("{package}/src"), format!("{package}/skeleton/src")]);
+    let others = programs().iter().map(|program| program.folder).chain(["tests/tools/audit/raft-rs"]);
+    for folder in BTreeSet::from_iter(own.chain(others.map(str::to_owned))) {
         let read = |path: &str| fs::read_to_string(root().join(path)).ok();
         let lib = format!("{folder}/lib.rs");
+        assert!(read(&lib).is_some(), "{lib} is missing");
         assert_eq!(std_uses::find(&lib, &read), [], "{folder}");
-        // As a control, replace labsim with std. Each solution uses clocks or threads, so it must then be flagged.
+        // As a control, replace labsim with std. Each solution uses locks, clocks or threads, so it must be flagged.
         let with_std = |path: &str| read(path).map(|text| text.replace("labsim::", "std::"));
         assert!(folder.contains("skeleton") || !std_uses::find(&lib, &with_std).is_empty(), "{folder}");
+    }
+
+    let habits = load(root()).unwrap();
+    for program in programs() {
+        let own = habits.iter().filter(|habit| habit.program == *program);
+        let edited = own.flat_map(|habit| &habit.edits).map(|edit| edit.file.as_str());
+        let mut files = collect(root(), edited.chain([program.folder])).unwrap();
+        program.stand_in(&mut files, &habits).unwrap();
+        let read = |path: &str| String::from_utf8(files.get(Path::new(path))?.clone()).ok();
+        let lib = format!("{}/lib.rs", program.replaces);
+        assert!(read(&lib).is_some(), "{lib} is missing");
+        // A habit may use std on purpose only in ways that Linux intercepts.
+        assert_eq!(std_uses::find_unintercepted(&lib, &read), [], "{} with its habits", program.name);
     }
 }

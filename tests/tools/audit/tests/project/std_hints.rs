@@ -8,15 +8,12 @@ use std::fs;
 
 use super::root;
 
-const FILES_WITH_HINTS: [&str; 8] = [
+const FILES_WITH_HINTS: [&str; 5] = [
     "labsim/src/base/std_use_hints.rs",
     "labsim/src/interposed.rs",
     "labsim/src/sim/watchdog/failure_diagnosis.rs",
     "tests/tools/runner/src/report/std_use_warnings.rs",
     "raft/clippy.toml",
-    "raft/skeleton/clippy.toml",
-    "kvraft/clippy.toml",
-    "kvraft/skeleton/clippy.toml",
 ];
 
 /// Compiles statements without running them, and keeps their text in `COMPILED`.
@@ -33,8 +30,7 @@ compiled! {
     use labsim::channel; use labsim::channel::Receiver; use labsim::channel::Sender;
     use labsim::sync; use labsim::sync::Barrier; use labsim::sync::Condvar; use labsim::sync::Mutex;
     use labsim::sync::Once; use labsim::sync::OnceLock; use labsim::sync::RwLock;
-    use labsim::sync::atomic::AtomicBool; use labsim::sync::atomic::AtomicU32;
-    use labsim::sync::atomic::AtomicU64; use labsim::sync::atomic::AtomicUsize;
+    use labsim::sync::LazyLock; use labsim::sync::atomic; { use labsim::sync::{Once, OnceLock, LazyLock}; }
     use labsim::thread::current; use labsim::thread::park; use labsim::thread::scope;
     use labsim::thread::sleep; use labsim::thread::yield_now; use labsim::thread_local; use labsim::time::Instant;
     { use labsim::std_like::sync; use labsim::std_like::thread; use labsim::sync::{Mutex, RwLock, Condvar, Barrier}; }
@@ -57,6 +53,7 @@ compiled! {
     let [shortest, longest] = [1, 2].map(std::time::Duration::from_secs);
     labsim::rand::between(shortest..longest);
     labsim::rand::below(10);
+    labsim::rand::next_u64();
     labsim::rand::rng();
 }
 

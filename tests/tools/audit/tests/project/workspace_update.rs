@@ -64,6 +64,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     workspace.write("labsim/Cargo.toml", &(workspace.read("labsim/Cargo.toml") + bench));
     workspace.remove("raft/src/publish.rs");
     workspace.write("tests/suites/raft/checks/src/part_2a.rs", "old");
+    workspace.write("raft/clippy.toml", "disallowed-types = []");
     workspace.remove("raft/docs/working.md");
     workspace.replace(
         "Cargo.toml",
@@ -102,6 +103,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     for file in ["tests/suites/raft/checks/src/part_2a.rs", "raft/docs/working.md", ".vscode/launch.json"] {
         assert_eq!(workspace.read(file), text(&starter, file), "{file}");
     }
+    assert_eq!(workspace.read("raft/clippy.toml"), std_uses::clippy_configuration());
     assert!(!workspace.read("labsim/Cargo.toml").contains("[[bench]]"));
     assert!(!workspace.has("raft/src/publish.rs"), "the student's files are as they were");
     assert!(!workspace.has("tests/src/linear") && !workspace.has("labsim/tests"));

@@ -1,8 +1,8 @@
 //! Warns when the student's crates use `std` features that bypass the simulator and may go undetected in a test run.
 //!
-//! On every platform, a `std` lock or channel goes undetected until a thread blocks on it. The other features are
-//! intercepted only on Linux, so code that uses them may pass on another platform and fail when it is graded on Linux,
-//! or vice versa. These warnings affect neither the score nor the exit code, because the flagged code might never run.
+//! Some features are intercepted only on Linux, so code that uses them may pass on another platform and fail when it is
+//! graded on Linux, or vice versa. The others, such as locks and statics, are reported on every platform. These
+//! warnings affect neither the score nor the exit code, because the flagged code might never run.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -26,14 +26,15 @@ static USES: LazyLock<BTreeSet<StdUse>> = LazyLock::new(|| {
     let is_wanted = asked.unwrap_or(!(IS_INTERCEPTED && submission::is_graded()));
     let Some(root) = is_wanted.then(sources::root).flatten() else { return BTreeSet::new() };
     let crates = BTreeSet::from_iter(course().parts.iter().map(|part| &part.package));
-    let only_blocking = IS_INTERCEPTED && asked.is_none();
-    crates.iter().flat_map(|folder| uses_in(&root, folder, only_blocking)).collect()
+    let is_intercepted = IS_INTERCEPTED && asked.is_none();
+    crates.iter().flat_map(|folder| uses_in(&root, folder, is_intercepted)).collect()
 });
 
-/// Scans the crate in `folder` for problematic uses of `std`. With `only_blocking`, it finds only locks and channels.
-fn uses_in(root: &Path, folder: &str, only_blocking: bool) -> Vec<StdUse> {
-    let find = if only_blocking { std_uses::find_blocking } else { std_uses::find };
-    let version = format!("{} {folder} {only_blocking}", sources::build_id());
+/// Scans the crate in `folder` for problematic uses of `std`. With `is_intercepted`, it skips those that Linux
+/// intercepts.
+fn uses_in(root: &Path, folder: &str, is_intercepted: bool) -> Vec<StdUse> {
+    let find = if is_intercepted { std_uses::find_unintercepted } else { std_uses::find };
+    let version = format!("{} {folder} {is_intercepted}", sources::build_id());
     scan_cache::cached(root, &format!("std-uses-{folder}"), &version, |inputs| {
         find(&format!("{folder}/src/lib.rs"), &|path| inputs.read(path))
     })
@@ -106,13 +107,37 @@ fn wording(kind: Kind) -> Wording {
             title: "waiting on this std primitive blocks the whole simulation",
             effect: Effect::Everywhere("a run fails if a thread blocks here, which may happen only with rare seeds"),
             instead: "labsim::sync::{Mutex, RwLock, Condvar, Barrier}, as in `let guard = mutex.lock();`, \
-                      or labsim::thread::park",
+                      labsim::sync::{Once, OnceLock, LazyLock} or labsim::thread::park",
         },
         Kind::Channel => Wording {
             code: "std-channel",
             title: "waiting on this channel blocks the whole simulation",
             effect: Effect::Everywhere("a run fails if a thread blocks here, which may happen only with rare seeds"),
             instead: "labsim::channel::unbounded() or labsim::channel::bounded(1)",
+        },
+        Kind::Static => Wording {
+            code: "std-static",
+            title: "this static keeps its value from one run to the next",
+            effect: Effect::Everywhere("if a run changes the value, a later run may differ when it is replayed alone"),
+            instead: "labsim::sync::atomic or labsim::sync::{Once, OnceLock, LazyLock}, which are reset for each run",
+        },
+        Kind::ThreadLocal => Wording {
+            code: "std-thread-local",
+            title: "std treats all simulated threads as one thread",
+            effect: Effect::Everywhere("the threads of all servers share one ID, one name and each thread-local value"),
+            instead: "labsim::thread::current or labsim::thread_local!",
+        },
+        Kind::Yield => Wording {
+            code: "std-yield",
+            title: "std's yield_now does not let another simulated thread run",
+            effect: Effect::Everywhere("a loop that relies on it to wait for another thread never ends"),
+            instead: "labsim::thread::yield_now",
+        },
+        Kind::Machine => Wording {
+            code: "machine-value",
+            title: "this value comes from the machine, not from the seed",
+            effect: Effect::Everywhere("a run that depends on it may differ when it is replayed or graded"),
+            instead: "a constant, or labsim::rand::next_u64() for an ID",
         },
     }
 }
