@@ -39,6 +39,7 @@ fn locate() -> Option<(PathBuf, String)> {
 /// string: the package's name and the current time, then each file's hash and path. It also has the files of the
 /// crates in the folders `further`.
 fn list(root: &Path, package: &str, further: &[String]) -> String {
+    #[allow(clippy::disallowed_methods, reason = "a build script is never simulated")]
     let now = UNIX_EPOCH.elapsed().map_or(0, |time| time.as_millis()); // What is saved from now on may be missing.
     let mut files = SortedMap::new();
     for folder in [package].into_iter().chain(further.iter().map(String::as_str)) {
