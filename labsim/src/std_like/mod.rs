@@ -16,6 +16,7 @@
 //! These modules provide the stable API of Rust 1.100, except for:
 //!
 //! - The unsafe functions `Builder::spawn_unchecked` and the atomics' `from_ptr`.
+//! - The atomics' `from_mut`, `from_mut_slice` and `get_mut_slice`, which only unsafe code could implement.
 //! - The deprecated `sleep_ms`, `park_timeout_ms`, `Condvar::wait_timeout_ms`, `spin_loop_hint`, `ONCE_INIT` and
 //!   `ATOMIC_*_INIT`.
 //! - A `LazyLock` whose initializer is only `FnOnce`. It must be `Fn`, and also `Sync` if threads share the `LazyLock`.

@@ -19,8 +19,6 @@
 //! assert_eq!(outcome.result.unwrap(), 2);
 //! ```
 
-mod borrowed;
-
 use std::fmt;
 use std::panic::Location;
 

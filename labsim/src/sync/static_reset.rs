@@ -91,14 +91,6 @@ pub(super) fn note_store<T: ?Sized>(object: *const T) {
     }
 }
 
-/// Makes a run's next operation on the atomic `word` start from its current value. An atomic that is borrowed from the
-/// data of a static lock needs this, because the data is also written directly.
-pub(super) fn adopt_value<W: Word>(word: &W) {
-    if let Some(address) = static_addresses::address_of(word) {
-        WORDS.lock().entry(address).and_modify(|history| history.left = None);
-    }
-}
-
 /// Returns `data` unchanged, after recording a possible write if it is in a static. Outside a simulation, such a write
 /// changes the value that later runs start with.
 #[inline]

@@ -24,7 +24,7 @@ macro_rules! programs {
             use std::fmt::Debug;
             use std::hash::Hash;
 
-            use $($api)::+::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, Ordering::SeqCst};
+            use $($api)::+::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32};
             use $($api)::+::sync::*;
             use $($api)::+::time::*;
             use $($api)::+::{hint, thread, thread_local};
@@ -81,25 +81,6 @@ macro_rules! programs {
                 Once::wait_force(&once);
                 assert!(hint::select_unpredictable(Once::is_completed(&once), true, false));
             }
-
-            pub(super) fn borrowed_atomics() {
-                let mut counts = [0, 10];
-                AtomicU32::from_mut(&mut counts[0]).fetch_add(1, SeqCst);
-                let shared = AtomicU32::from_mut_slice(&mut counts);
-                thread::scope(|scope| {
-                    for _ in 0..2 {
-                        scope.spawn(|| shared[1].fetch_add(1, SeqCst));
-                    }
-                });
-                AtomicU32::get_mut_slice(shared)[0] += 4;
-                assert_eq!(counts, [5, 12]);
-
-                let mut flag = false;
-                AtomicBool::from_mut(&mut flag).store(true, SeqCst);
-                let mut pointer = std::ptr::null_mut();
-                AtomicPtr::from_mut(&mut pointer).store(&raw mut flag, SeqCst);
-                assert!(flag && !pointer.is_null());
-            }
         }
     };
 }
@@ -108,10 +89,10 @@ programs!(of_labsim, labsim::std_like);
 
 #[test]
 fn programs_for_std_pass_inside_and_outside_a_simulation() {
-    for program in [of_std::traits, of_std::calendar, of_std::cells, of_std::borrowed_atomics] {
+    for program in [of_std::traits, of_std::calendar, of_std::cells] {
         program();
     }
-    for program in [of_labsim::traits, of_labsim::calendar, of_labsim::cells, of_labsim::borrowed_atomics] {
+    for program in [of_labsim::traits, of_labsim::calendar, of_labsim::cells] {
         program();
         assert_passes(usual, program);
     }
@@ -128,22 +109,4 @@ fn the_system_time_of_a_simulation_is_virtual() {
     let start_of_2024 = UNIX_EPOCH + Duration::from_secs(1_704_067_200);
     assert_eq!(now.duration_since(start_of_2024).unwrap().as_secs(), pause.as_secs());
     assert_eq!(SystemTime::from(std::time::SystemTime::from(now)), now);
-}
-
-/// The run before leaves 1 in the static, which must not be mistaken for the value that this run has written.
-#[test]
-#[cfg(target_os = "linux")]
-fn an_atomic_that_borrows_from_a_static_starts_with_the_borrowed_value() {
-    use std_like::sync::Mutex;
-    use std_like::sync::atomic::{AtomicU32, Ordering::SeqCst};
-
-    static COUNT: Mutex<u32> = Mutex::new(0);
-    for value in [0, 1] {
-        let outcome = simulate(Config::seed(1), move || {
-            let mut count = COUNT.lock().unwrap();
-            *count = value;
-            AtomicU32::from_mut(&mut count).fetch_add(1, SeqCst)
-        });
-        assert_eq!(outcome.result.unwrap(), value);
-    }
 }

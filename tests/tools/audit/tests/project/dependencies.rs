@@ -30,14 +30,13 @@ const LAYERS: &[(&str, &[&str])] = &[
 ];
 
 /// The only files that may contain unsafe code. The last is a test program that causes a segmentation fault on purpose.
-const UNSAFE_FILES: [&str; 10] = [
+const UNSAFE_FILES: [&str; 9] = [
     "labsim/src/base/loaded_program.rs",
     "labsim/src/base/stack_traces.rs",
     "labsim/src/sim/current_simulation.rs",
     "labsim/src/interposed.rs",
     "labsim/src/sim/fiber.rs",
     "labsim/src/sim/os/signals.rs",
-    "labsim/src/sync/atomic/borrowed.rs",
     "labsim/src/thread/scope.rs",
     "tests/tools/runner/src/cargo_test/exit_hook.rs",
     "tests/tools/audit/src/hostile/endings.rs",
