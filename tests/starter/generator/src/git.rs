@@ -20,6 +20,7 @@ pub(crate) fn git(folder: &Path, arguments: &[&str]) -> std::io::Result<Result<S
     ];
     let mut git = Command::new("git");
     PLACES.iter().for_each(|place| _ = git.env_remove(place));
+    git.args(["-c", "core.fsmonitor=false"]); // The folder may be a submission, whose settings must start no program.
     let output = git.arg("-C").arg(folder).args(arguments).output()?;
     let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     Ok(if output.status.success() { Ok(stdout) } else { Err(stderr.trim_end().to_owned()) })
@@ -48,6 +49,17 @@ mod tests {
     use std::fs;
 
     use super::*;
+
+    #[test]
+    fn listing_files_starts_no_program_that_the_repository_names() {
+        let folder = std::env::temp_dir().join(format!("raftlab-monitored-{}", std::process::id()));
+        fs::create_dir_all(&folder).and_then(|()| fs::write(folder.join("Cargo.toml"), "")).expect("there is room");
+        for arguments in [&["init"][..], &["add", "."], &["config", "core.fsmonitor", "touch started; true"]] {
+            git(&folder, arguments).expect("git starts").expect("it agrees");
+        }
+        assert!(tracked(&folder).is_ok() && !folder.join("started").exists());
+        fs::remove_dir_all(&folder).expect("it can go");
+    }
 
     /// A repository that git cannot read is an error, so that its untracked files are not handed out.
     #[test]
