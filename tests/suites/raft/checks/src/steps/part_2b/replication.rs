@@ -2,17 +2,23 @@
 
 use super::voting::{add_lone_entries, lone_entries};
 use crate::steps::awaited::Awaited::{Answer, Reaction, Request};
-use crate::steps::awaited::Side::{Receiver, ReplyHandler};
+use crate::steps::awaited::Side::{Receiver, ReplyHandler, Sender};
 use crate::steps::calls::{ANY, Call, Fate, appends, votes};
 use crate::steps::cluster::{Cluster, Offer, S0, S1, S2, S3, S4, heartbeats, timeouts};
 use grading::harness::Lab;
+use grading::watch::show;
 
 pub(super) fn sends_entries(lab: &Lab) {
     let (cluster, Offer { id, command }) = lone_entries(lab, 1);
-    cluster.offer(S0);
+    let second = cluster.offer(S0).command;
     for peer in [S1, S2] {
-        let what = format!("S0 to send S{peer} its first command, as entry {}", id.index);
-        cluster.expect_call(&what, Request(appends(S0, peer)), |call| call.command_at(id.index) == Some(&command));
+        let index = id.index;
+        let what = format!("S0 to send S{peer} its first command, as entry {index}");
+        let call = cluster.expect_call(&what, Request(appends(S0, peer)), |call| call.command_at(index).is_some());
+        let sent = call.command_at(index).expect("the step has waited for this entry");
+        let other = if *sent == second { "the second command".to_owned() } else { show(sent) };
+        let seen = format!("entry {index} of the request holds {other} instead");
+        cluster.check(Sender.of(&call), *sent == command, &what, &seen);
     }
 }
 
