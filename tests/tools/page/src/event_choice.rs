@@ -55,7 +55,7 @@ const SHOWN: [&str; 43] = [
     "warning",
 ];
 /// The framework's kinds of events that the page omits. A kind that is in neither list belongs to a lab.
-const OMITTED: [&str; 15] = [
+const OMITTED: [&str; 16] = [
     "compact",
     "decision",
     "diversion",
@@ -67,6 +67,7 @@ const OMITTED: [&str; 15] = [
     "probe",
     "recovered",
     "recovery",
+    "service_stall",
     "thread",
     "thread_end",
     "timer",

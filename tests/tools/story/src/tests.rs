@@ -9,6 +9,7 @@ mod of_lives;
 mod of_origins;
 mod of_other_labs;
 mod of_servers;
+mod of_stalls;
 mod of_threads;
 mod of_timers;
 mod of_waits;

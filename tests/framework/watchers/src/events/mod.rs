@@ -34,6 +34,7 @@
 //! | `diversion` | `call`, `leg`, `fate` (as text), `by` | a scenario or a step drops, delays or duplicates the message that was just sent |
 //! | `recovery` | | the faults are over, and the final recovery check begins |
 //! | `recovered` | | that check has passed, and the test continues with histories of terms |
+//! | `service_stall` | `server`, `duration_us` | a scenario makes the tests' service stop reading what Raft delivers |
 //! | `clock` | `server`, `percent` | the speed of the server's clock changes (`due_us` is measured on that clock) |
 //!
 //! The `server` field holds a node number. The servers in `vote`, `candidate`, `peers`, `old` and `new` are numbered
@@ -50,5 +51,5 @@ pub use testbed::events::{checks, finding, invokes, results, warning};
 pub(crate) use self::recorder::members;
 pub use self::recorder::{
     Recorder, amend, applies, begins_recovery, calls, diverts, drifts, ends_recovery, explains, follow_values,
-    installs, kills, results_in, returns, short_digest, transfers_snapshot,
+    installs, kills, results_in, returns, short_digest, stalls_service, transfers_snapshot,
 };

@@ -376,6 +376,13 @@ pub fn drifts(server: usize, rate_ppm: i32) {
     record::emit("clock", || vec![("server", server.into()), ("percent", percent.into())]);
 }
 
+/// Records that the tests' service on a server stops reading what Raft delivers, for `duration`.
+#[doc(hidden)]
+pub fn stalls_service(server: usize, duration: std::time::Duration) {
+    let micros = testbed::events::micros(duration);
+    record::emit("service_stall", || vec![("server", server.into()), ("duration_us", micros.into())]);
+}
+
 /// Records that a scenario or a step, as `by` says, drops, delays or duplicates the message that is leaving in this
 /// `phase` of `call`.
 #[doc(hidden)]

@@ -60,6 +60,7 @@ pub fn words(record: &Record, event: &Event) -> String {
         What::Kill => "the test calls `kill`".to_owned(),
         What::Crash => "crashes".to_owned(),
         What::Restart | What::Pause | What::Resume => format!("{}s", event.kind),
+        What::ServiceStall(duration) => format!("its service stalls for {} ms", duration.as_millis()),
         What::Deadline(None) => "its election timer is off".to_owned(),
         What::Deadline(Some(due)) => format!("its election timer expires at {}", exactly(due)),
         What::Timer { waited } => format!("a timer expires after {} ms", waited.as_millis()),

@@ -40,6 +40,7 @@ impl<'a> Trace<'a> {
             Crash => format!(" crashes before syncing its writes to `{}`", self.unsynced_files(event).join("`, `")),
             Restart => " restarts".to_owned(),
             Pause => " is paused".to_owned(),
+            super::What::ServiceStall(time) => format!("'s service is stalled by the test for {} ms", time.as_millis()),
             Resume => " resumes after its pause".to_owned(),
             Boot(whole) => format!("{} {}", self.start_words(event), saved(&whole.state)),
             Role { role: RoleName::Leader, term, .. } => format!(" becomes the leader of term {term}"),

@@ -3,6 +3,7 @@
 //! | File | Topic |
 //! |---|---|
 //! | `needed_faults.rs` | The crashes, restarts, snapshots and lost replies that a failure depends on |
+//! | `needed_stalls.rs` | The stalls and pauses that a failure depends on |
 //! | `fault_summary.rs` | Summaries of machine and network faults |
 //! | `server_table.rs` | The table of server states |
 //! | `highlights.rs` | Notable events in a passing run |
@@ -13,5 +14,6 @@ pub(crate) mod diagram_labels;
 pub(crate) mod fault_summary;
 pub(crate) mod highlights;
 pub(crate) mod needed_faults;
+mod needed_stalls;
 pub(crate) mod run_divergence;
 pub(crate) mod server_table;

@@ -10,6 +10,8 @@
 //! If the run has not been shrunk, this module adds only the crashes, restarts and lost requests of servers that
 //! already appear in the story. It also adds the messages that a scenario drops, delays or duplicates, provided that
 //! there are only a few.
+//!
+//! `needed_stalls.rs` selects the stalls and pauses. They do not compete with other faults for room.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,7 +19,8 @@ use std::time::Duration;
 use grading::check::{Code, Kind};
 use raft_interface::{EntryId, ServerId};
 
-use crate::events::What::{Boot, Crash, Decision, End, Loss, Restart, Snapshot, Stall, StallEnd, Warning};
+use super::needed_stalls;
+use crate::events::What::{Boot, Crash, Decision, End, Loss, Restart, Snapshot, Warning};
 use crate::events::descriptions::joined;
 use crate::events::{Body, Event, LossCause, Trace, TypedEvent};
 use crate::facts::{Run, incoming_snapshot};
@@ -82,7 +85,6 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
     let since = if steps.len() > 1 { steps[0].event } else { 0 };
     if is_shrunk {
         faults.extend(run.snapshots().into_iter().chain(run.lost_replies()));
-        faults.extend(run.described(|event| matches!(event.what, Stall | StallEnd) && run.is_own(event)));
         faults.retain(|fault| fault.weight != Weight::ReplyOfRaft || fault.event.number > since);
     } else {
         // If the story names no server, faults on any server count. Timeouts already list their faults separately.
@@ -109,6 +111,7 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
         let text = format!("{first} more faults or snapshots start here (see the run page)");
         lines.push(Step { place: None, ..step(earliest.event, text) });
     }
+    lines.extend(run.stall_lines(steps, is_shrunk));
     for line in lines {
         let is_later = |other: &Step| (other.at, other.event) > (line.at, line.event);
         steps.insert(steps.iter().position(is_later).unwrap_or(steps.len() - 1), line);
@@ -196,6 +199,18 @@ impl<'a> Faults<'a> {
             together.iter_mut().for_each(|fault| fault.weight = weight);
         }
         faults
+    }
+
+    /// Returns the lines about the stalls and pauses that the story in `steps` needs.
+    fn stall_lines(&self, steps: &[Step], is_shrunk: bool) -> Vec<Step> {
+        let selection = needed_stalls::select(self.run, self.events, steps, is_shrunk);
+        let is_new = |event: Event<'_>| selection.shown.contains(&event.number) && !self.told.contains(&event.number);
+        let mut lines = self.lines(&self.described(is_new));
+        if let Some(earliest) = selection.omitted.iter().min_by_key(|start| start.number) {
+            let text = format!("{} more stalls or pauses start here (see the run page)", selection.omitted.len());
+            lines.push(Step { place: None, ..step(earliest, text) });
+        }
+        lines
     }
 
     /// Returns the events that satisfy `is_it`, each with its default sentence.

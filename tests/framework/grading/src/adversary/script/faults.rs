@@ -57,7 +57,10 @@ impl Injector {
         match action {
             Action::Crash(target, down) => return servers(target).map(|server| (server, Stop::Crash(*down))).collect(),
             Action::Pause(target, time) => return servers(target).map(|server| (server, Stop::Pause(*time))).collect(),
-            Action::Stall(target, duration) => servers(target).for_each(|server| lab.stall(server, *duration)),
+            Action::Stall(target, duration) => servers(target).for_each(|server| {
+                events::stalls_service(lab.node(server).id().0 as usize, *duration);
+                lab.stall(server, *duration);
+            }),
             Action::StallThreads(stall) => {
                 servers(&stall.server).for_each(|server| lab.stall_threads(server, stall, owner_of_stalls(at)));
             }

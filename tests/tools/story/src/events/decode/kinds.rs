@@ -93,6 +93,7 @@ pub(super) fn decode(event: &Event) -> What<'_> {
         "restart" => What::Restart,
         "pause" => What::Pause,
         "resume" => What::Resume,
+        "service_stall" => What::ServiceStall(moment(event, "duration_us").unwrap_or_default()),
         "clock" => What::Clock,
         "decision" => What::Decision,
 

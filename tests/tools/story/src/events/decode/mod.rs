@@ -106,6 +106,8 @@ pub(crate) enum What<'a> {
     Restart,
     Pause,
     Resume,
+    /// The test's service stops reading what Raft delivers, for this long.
+    ServiceStall(Duration),
     Clock,
     Decision,
 
