@@ -295,10 +295,12 @@ impl Finding {
     }
 
     /// Blames the calling thread and the source line of its last critical section. Has no effect if the finding already
-    /// has a location or is about something that failed to happen.
+    /// has a location, or is about something that failed to happen or about the time of an election.
     #[must_use]
     pub fn located(self) -> Self {
-        if self.is_omission || self.place.is_some() {
+        // The thread that requests a vote reveals when the election timer expired, but not which code set that timer.
+        let is_about_timer = matches!(self.code, Code::ElectionTooEarly | Code::ElectionTooLate);
+        if self.is_omission || is_about_timer || self.place.is_some() {
             return self;
         }
         let thread = Some(labsim::thread::current().name().to_owned());

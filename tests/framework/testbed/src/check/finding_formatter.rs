@@ -6,6 +6,7 @@
 //! | syntax | meaning |
 //! |---|---|
 //! | `{node}` | the value of the named field of the finding |
+//! | `{cited}` | the first time in the finding's evidence, or else `since` |
 //! | `[ at {at}]` | text that appears only in the message, such as a time or an explanation |
 //! | `< and>` | text that appears only in the headline |
 //! | <code>one&#124;, and &#124;other</code> | two facts, and the words that join them |
@@ -92,6 +93,7 @@ impl Finding {
             "thread" => self.thread.clone(),
             "at" => Some(at(self.at).to_string()),
             "since" => self.since.map(|since| at(since).to_string()),
+            "cited" => self.moments.first().copied().or(self.since).map(|cited| at(cited).to_string()),
             _ => None,
         }
     }

@@ -3,6 +3,7 @@
 //! An applier thread can miss a notification that arrives just before it starts waiting, and then sleep until the next
 //! one. A client that submits commands continuously would hide this bug.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use raft_interface::{Index, ServerId, View};
@@ -32,8 +33,20 @@ struct Handed {
     last: Index,
     entries: u32,
     base: Index,
-    /// If committed entries await delivery: when the wait began, and the applied and commit index at that time.
-    waits: Option<(Duration, Index, Index)>,
+    /// If committed entries await delivery: since when the applier has made no progress, and its applied index.
+    waits: Option<(Duration, Index)>,
+    /// Each commit index above the applied index, with the time when the server first published it, oldest first.
+    commits: VecDeque<(Index, Duration)>,
+}
+
+impl Handed {
+    /// Updates `commits` with a view that was published at `moment`.
+    fn note_commit(&mut self, view: &View, moment: Duration) {
+        while self.commits.pop_front_if(|(index, _)| *index <= view.last_applied).is_some() {}
+        if view.commit_index > self.commits.back().map_or(view.last_applied, |(index, _)| *index) {
+            self.commits.push_back((view.commit_index, moment));
+        }
+    }
 }
 
 impl Watcher for ApplyProgress {
@@ -61,6 +74,7 @@ impl ApplyProgress {
     fn judge(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, commit_index, last_applied, .. } = *view;
         let handed = self.servers.or_default(me);
+        handed.note_commit(view, moment);
         if last_applied > handed.last {
             handed.entries = u32::try_from(last_applied - handed.last).unwrap_or(u32::MAX);
             handed.last = last_applied;
@@ -71,8 +85,8 @@ impl ApplyProgress {
             handed.waits = None;
             return Ok(());
         }
-        let Some((since, _, committed)) = handed.waits.filter(|(_, applied, _)| *applied == last_applied) else {
-            handed.waits = Some((moment, last_applied, commit_index));
+        let Some((since, _)) = handed.waits.filter(|(_, applied)| *applied == last_applied) else {
+            handed.waits = Some((moment, last_applied));
             return Ok(());
         };
         let limit = PATIENCE + 10 * model.slack() + AN_ENTRY * handed.entries;
@@ -80,13 +94,15 @@ impl ApplyProgress {
             return Ok(());
         }
         handed.waits = None;
+        // The limit runs from `since`, but the server may have known of the commit long before.
+        let (committed, known_at) = *handed.commits.front().expect("the commit index is above the applied index");
         let finding =
             Finding::of(Code::ApplyLate, me, moment).index(commit_index).actual(last_applied).expected(committed);
         let finding = finding
             .subject(time_limit(limit))
             .since(since)
             .place(model.server(me).sections.commit)
-            .evidence([since, moment]);
+            .evidence([known_at, moment]);
         Err(finding.notes(threads::notes(model.group.node(me))).by_omission())
     }
 }
@@ -160,6 +176,12 @@ mod tests {
         applying.judge(&known(), &view(S1, 1, &[1; 9]).commits(9002), Duration::from_millis(6000)).unwrap();
         applying.begin_life(&ClusterModel::new(2), S1, Duration::ZERO);
         applying.judge(&known(), &view(S1, 1, &[1; 9]).commits(9002), Duration::from_millis(9000)).unwrap();
+    }
+
+    #[test]
+    fn a_late_apply_names_the_time_of_the_commit_although_the_applier_has_moved_since_2b() {
+        let broken = judged(&[(100, 5, 3), (600, 7, 4), (1700, 7, 4)]).unwrap_err();
+        assert!(broken.message().starts_with("S1 knew at 0.100s that index 5 was committed"), "{}", broken.message());
     }
 
     #[test]

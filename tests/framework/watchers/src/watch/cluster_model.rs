@@ -361,6 +361,7 @@ impl ClusterModel {
         model.highest_commit = model.highest_commit.max(view.commit_index);
         let was_at_base = model.log.term_at(view.base.index);
         let kept_to = model.log.last().index.min(view.changed_from.saturating_sub(1));
+        let shift = super::renumbered_entries::shift(&model.log, view);
         let removed = model.log.fold(view);
         if let Some((first, removed)) = &removed {
             model.disk.keep_removed(*first, removed);
@@ -400,7 +401,7 @@ impl ClusterModel {
             }
         }
         self.find_configuration(view.server);
-        ViewDiff { before, base_before, removed, was_at_base, kept_to, progress_before }
+        ViewDiff { before, base_before, removed, was_at_base, kept_to, shift, progress_before }
     }
 
     /// Updates the model for a message that is sent or delivered, for example by listing an arriving request as

@@ -19,14 +19,16 @@
 //! snapshot chunk. The server is therefore allowed, but not required, to treat such an RPC as a reason to wait. An RPC
 //! named TimeoutNow (§3.10) permits one early election.
 
+mod needless_resets;
+
 use std::collections::{BTreeMap, VecDeque};
-use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use labsim::sync::last_section;
 use labsim::time::Instant;
 use raft_interface::{RoleName, ServerId, Term, View};
 
+use self::needless_resets::{NonReason, Occasion, Suspects};
 use super::server_map::ServerMap;
 use super::state_change_locations::Section;
 use super::watcher::Watcher;
@@ -39,8 +41,6 @@ use testbed::check::{Code, Finding};
 const EARLY: Duration = Duration::from_millis(5);
 /// The tolerance for an election that starts too late, because a thread may wait to be scheduled, or for a lock.
 const LATE: Duration = Duration::from_millis(60);
-/// The maximum number of events that a report lists as possible timer resets. A longer list would not help.
-const SUSPECTS_MAX: usize = 3;
 
 /// A check that reports an election that starts before the server's election timeout has passed, or long after it.
 #[derive(Debug, Default)]
@@ -82,18 +82,14 @@ struct ServerState {
     unanswered: Duration,
     /// True if the server has received a TimeoutNow since its last election, so that the next may start at any time.
     is_told_to_campaign: bool,
-    /// The time and the critical section in which the server last adopted a higher term as a follower. A late election
-    /// may be blamed on a timer reset there.
-    adopted: Option<(Duration, Section)>,
-    /// The time and the critical section in which the server last rejected a request from the leader of an earlier
-    /// term. A late election may be blamed on a timer reset there.
-    rejected_leader: Option<(Duration, Section)>,
     /// The events since the server's last election at which it must not reset its timer, oldest first.
-    non_reasons: Vec<(Duration, &'static str)>,
+    non_reasons: Vec<NonReason>,
     /// The highest term in any message that the server has received.
     received: Term,
     /// The highest term in any message that the server has sent or received.
     term: Term,
+    /// The call whose message last raised `term`.
+    raising_call: Option<u64>,
     /// The term and the candidate of the last vote that the server has granted.
     voted: Option<(Term, ServerId)>,
 }
@@ -143,8 +139,7 @@ impl Watcher for ElectionTimeout {
         let state = self.servers.or_default(view.server);
         state.shows_deadline(moment, view);
         if view.role == RoleName::Follower && diff.before.is_some_and(|before| before.term < view.term) {
-            state.adopted = Some((moment, last_section()));
-            state.non_reasons.push((moment, "adopted a higher term"));
+            state.note_non_reason(moment, Occasion::AdoptedTerm, last_section());
         }
         if diff.before.is_none() {
             // A crash loses any unsaved candidacy, so the server may campaign in the same term again.
@@ -173,7 +168,7 @@ impl Watcher for ElectionTimeout {
                 self.arrived.insert(event.call, (event.at, event.term()));
             } else if !state.reasons.is_empty() {
                 // `reasons` is empty for a leader, so this avoids storing the many replies that a leader receives.
-                state.non_reasons.push((event.at, "received a reply"));
+                state.note_non_reason(event.at, Occasion::ReceivedReply, None);
             }
             return Ok(());
         }
@@ -186,7 +181,10 @@ impl Watcher for ElectionTimeout {
             }
             RaftMessage::Vote(reply) if !reply.granted => {
                 self.arrived.remove(&event.call);
-                state.non_reasons.push((event.at, "denied a vote"));
+                // A view shows the adoption of a term as an event of its own.
+                let has_adopted = !state.is_shown && state.raising_call == Some(event.call);
+                let occasion = if has_adopted { Occasion::DeniedVoteInNewTerm } else { Occasion::DeniedVote };
+                state.note_non_reason(event.at, occasion, last_section());
                 return Ok(());
             }
             RaftMessage::Vote(_) => ("it granted a vote", model.vote(event)),
@@ -202,9 +200,10 @@ impl Watcher for ElectionTimeout {
         // A reply with a higher term than its request rejects a deposed leader, which is no reason to wait. A granted
         // vote always is a reason to wait, even if its reply carries a later term.
         let Some((since, _)) = arrived.filter(|(_, term)| vote.is_some() || *term >= event.term()) else {
-            state.rejected_leader = Some((event.at, last_section()));
             // The second reply to a duplicated request has no entry in `arrived`, and may not be a rejection at all.
-            state.non_reasons.extend(arrived.map(|_| (event.at, "rejected a leader from an earlier term")));
+            if arrived.is_some() {
+                state.note_non_reason(event.at, Occasion::RejectedLeader, last_section());
+            }
             return Ok(());
         };
         match state.reasons.back_mut() {
@@ -282,6 +281,7 @@ impl ServerState {
             return;
         }
         self.term = event.term();
+        self.raising_call = Some(event.call);
         let (timeout, slack) = (student().election_timeout(), model.slack());
         if !event.leaves
             && !self.is_shown
@@ -293,11 +293,8 @@ impl ServerState {
         }
     }
 
-    /// For a server that does not publish its timer, finds an event after `since` at which a wrong timer reset would
-    /// explain why its election began only at `moment`.
-    fn suspected_reset(&self, since: Duration, moment: Duration) -> Option<Reset> {
-        let suspects = [self.adopted, self.rejected_leader].into_iter().flatten();
-        suspects.filter(|(when, _)| since < *when && *when <= latest_reset(moment)).max_by_key(|(when, _)| *when)
+    fn note_non_reason(&mut self, at: Duration, occasion: Occasion, section: Section) {
+        self.non_reasons.push(NonReason { at, occasion, section });
     }
 
     #[cold]
@@ -345,7 +342,7 @@ impl ServerState {
         let was_set = moved.is_some_and(|(moved, _)| moved + EARLY >= reported.since);
         // Find a needless reset that delayed the election. The report cites it, so that its cause can be seen.
         let again = moved.filter(|(moved, _)| is_late && *moved > until + EARLY);
-        let mut guess = None;
+        let mut suspects = Suspects::default();
         let (seen, place) = match (again, due) {
             (Some((moved, place)), _) => {
                 (format!("; it reset its timer at {} without a valid reason", at(moved)), place)
@@ -358,38 +355,22 @@ impl ServerState {
             }
             (None, Some(_)) => (String::new(), moved.and_then(|(_, place)| place)),
             (None, None) if is_late => {
-                let (suspect, place) = self.suspected_reset(until + EARLY, moment).unzip();
                 let earliest = moment.saturating_sub(timeout.end + LATE + slack);
-                guess = suspect.and_then(|suspect| guess_reset(&non_reasons, suspect, earliest..=latest_reset(moment)));
+                let latest = (moment + EARLY).saturating_sub(timeout.start);
+                suspects = Suspects::within(earliest..=latest, non_reasons);
                 // Point to the suspected critical section only if there is a guess that explains why.
-                (String::new(), place.flatten().filter(|_| guess.is_some()))
+                (String::new(), suspects.guess().and(suspects.section()))
             }
             (None, None) => (String::new(), section),
         };
         let (start, end) = (timeout.start.as_millis(), timeout.end.as_millis());
         let finding = Finding::of(code, me, moment).term(term).actual(millis(waited)).expected(millis(limit));
         let cited = if code == Code::ElectionTooEarly { Some(reported.at) } else { again.map(|(moved, _)| moved) };
+        let cited = cited.into_iter().chain(suspects.times());
         let mut finding = finding.subject(what).since(last.since).place(place.or(candidacy)).evidence(cited);
-        finding.guess = guess;
+        finding.guess = suspects.guess();
         Err(finding.detail(format!(" (raft::ELECTION_TIMEOUT is {start} to {end} ms){seen}")))
     }
-}
-
-/// Returns the latest time at which a timer that expired by `moment` can have been reset.
-fn latest_reset(moment: Duration) -> Duration {
-    (moment + EARLY).saturating_sub(student().election_timeout().start)
-}
-
-/// Builds a guess that lists the `events` in `period`, since a timer reset at any of them would explain a late
-/// election. Returns `None` if there are too many, or if none is at the time `suspect`, whose location the report
-/// marks.
-fn guess_reset(events: &[(Duration, &str)], suspect: Duration, period: RangeInclusive<Duration>) -> Option<String> {
-    let fitting = Vec::from_iter(events.iter().filter(|(when, _)| period.contains(when)));
-    if fitting.len() > SUSPECTS_MAX || fitting.iter().all(|(when, _)| *when != suspect) {
-        return None;
-    }
-    let listed = Vec::from_iter(fitting.iter().map(|(when, what)| format!("{what} at {}", at(*when))));
-    Some(format!("the server reset its timer when it {}, which is no reason to do so", listed.join(", or ")))
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
 
 use super::AboutEntry;
 use super::watcher::Watcher;
-use super::{ClusterModel, PendingRequest, RequestSummary, Server, ViewDiff};
+use super::{ClusterModel, PendingRequest, RequestSummary, Server, ViewDiff, renumbered_entries};
 use crate::model::item_after;
 use testbed::check::{Code, Finding};
 
@@ -23,8 +23,9 @@ impl Watcher for LogRules {
     #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         snapshot(model, diff, view, moment)?;
-        removes(model, diff, view, moment)?;
-        adds(model, diff, view, moment)?;
+        removes(model, diff, view, moment)
+            .and_then(|()| adds(model, diff, view, moment))
+            .map_err(|finding| renumbered_entries::finding(diff, view, moment).unwrap_or(finding))?;
         keeps(model, diff, view, moment)?;
         stale_snapshot(model, diff, view, moment)
     }

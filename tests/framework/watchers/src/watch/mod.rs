@@ -13,15 +13,17 @@
 //! | `pre_vote_detection.rs` | a server requests votes without being a candidate | Candidates.1 |
 //! | `view_repair.rs` | a view contains an impossible value | |
 //! | `outside_witness.rs` | messages alone show a violation, in a run that continues after violations | Figure3.ElectionSafety, Figure3.LogMatching, OneVotePerTerm, Candidates.2 |
-//! | `without_views/` | a server without views contradicts its earlier messages, or would do so after a restart | AppendEntries.2, RequestVote.2, Leaders.4, InstallSnapshot.7, OneVotePerTerm, Figure3.LeaderCompleteness |
+//! | `without_views/` | a server without views contradicts its earlier messages, or would do so after a restart | AppendEntries.2, RequestVote.2, Leaders.4, OneVotePerTerm, Figure3.LeaderCompleteness |
 //! | `election_safety.rs` | a term has two leaders | Figure3.ElectionSafety |
 //! | `log_matching.rs` | two entries with the same index and term differ | Figure3.LogMatching |
 //! | `log_rules.rs` | entries are incorrectly removed, kept or added | AppendEntries.3, AppendEntries.4, Leaders.2, InstallSnapshot.1, InstallSnapshot.6, InstallSnapshot.7, SnapshotMatches, Figure3.LeaderAppendOnly |
+//! | `renumbered_entries.rs` | a snapshot gives the remaining entries new indexes | EntryIdentity |
 //! | `leader_completeness.rs` | a new leader lacks a committed entry | Figure3.LeaderCompleteness |
 //! | `commit_durability.rs` | a server that lacks a committed entry could still be elected | Figure3.LeaderCompleteness, before it is broken |
 //! | `commit_rules.rs` | a server commits an entry that it is not allowed to commit | Leaders.4, AppendEntries.5, Figure3.StateMachineSafety |
 //! | `match_index.rs` | a match index exceeds what the follower has acknowledged | Leaders.3, StaleReply |
 //! | `message_rules.rs` | a message contains a claim that was never true | Candidates.1, Candidates.3, Leaders.1, Leaders.3, SnapshotMatches, RequestVote.1, RequestVote.2, AppendEntries.1 to .4 |
+//! | `entry_terms.rs` | a request names an entry from a later term than its own | EntryIdentity |
 //! | `persist_before_send.rs`, `recovery_check.rs` | a message promises data that is not on disk | PersistedBeforePromised, Persistent |
 //! | `restored_log.rs` | a server restarts with a log that it never had | Persistent |
 //! | `one_vote_per_term.rs` | a server votes twice, retracts its vote, or keeps it in a new term | OneVotePerTerm |
@@ -90,6 +92,7 @@ mod dispatch;
 mod election_history;
 mod election_safety;
 mod election_timeout;
+mod entry_terms;
 mod findings;
 mod fixed_timeouts;
 mod heartbeats;
@@ -115,6 +118,7 @@ mod piled_up_calls;
 mod pre_vote_detection;
 mod progress_history;
 mod recovery_check;
+mod renumbered_entries;
 mod restored_log;
 mod retained_commands;
 mod saved_state_estimate;

@@ -126,6 +126,11 @@ impl Watcher for RecoveryCheck {
         self.is_thorough = true;
     }
 
+    /// A reply to an InstallSnapshot promises the snapshot only if the view shows that the server has installed it.
+    fn reads_view(&self, event: &MessageEvent<'_>) -> bool {
+        matches!(event.payload, RaftMessage::Installed(_))
+    }
+
     #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let is_suspect = model.lacks_views() && self.has_unsynced_term(model, event);

@@ -112,6 +112,8 @@ pub(crate) struct ViewDiff {
     pub(crate) was_at_base: Option<Term>,
     /// The last index of the log prefix that this change left untouched.
     pub(crate) kept_to: Index,
+    /// By how much the indexes of the changed entries have risen, if they look like old entries after a new snapshot.
+    pub(crate) shift: Option<Index>,
     /// The server's next and match index for each peer, in the previously published state.
     pub(crate) progress_before: Vec<PeerProgress>,
 }

@@ -330,7 +330,10 @@ impl CatchUp {
         };
         // The rejected `prev` is the end of the leader's snapshot, so the leader cannot back up any further.
         let lacks_snapshot = last.index > 0 && last == log.base && !other.contains(last);
-        let advice = if lacks_snapshot {
+        let advice = if has_not_installed(model, leader, peer, last) {
+            let base = other.base.index;
+            format!(": {peer} has received the snapshot up to that entry, but its `View` has `base` at index {base}")
+        } else if lacks_snapshot {
             format!(": {peer} needs entries that exist only in {leader}'s snapshot, which requires an InstallSnapshot")
         } else if has_one_prev && other.contains(last) {
             format!(": {peer}'s log contains that entry")
@@ -341,6 +344,15 @@ impl CatchUp {
         };
         format!("{leader} has seen {peer} reject {times} AppendEntries since {since}, {back}{advice}")
     }
+}
+
+/// Returns true if `peer` has answered the current term's snapshot up to `last`, but its view lacks that entry.
+fn has_not_installed(model: &ClusterModel, leader: ServerId, peer: ServerId, last: EntryId) -> bool {
+    let (sender, receiver) = (model.server(leader), model.server(peer));
+    let Some(term) = sender.last_view.map(|view| view.term) else { return false };
+    let unstored = sender.unstored.get(&(term, peer)).copied().unwrap_or(0);
+    let is_answered = receiver.snapshots.contains(&last) && last.index <= unstored.max(sender.confirmed(term, peer));
+    is_answered && receiver.last_view.is_some() && !receiver.log.contains(last)
 }
 
 #[cfg(test)]

@@ -14,8 +14,8 @@ use raft_interface::{EntryId, Index, ServerId, Settings, View};
 use super::{
     ApplyProgress, ClusterModel, Committed, ElectionSafety, ElectionTimeout, LogMatching, MessageEvent, OneVotePerTerm,
     Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, applied_terms, batch_limit,
-    commit_durability, fixed_timeouts, heartbeats, ignored_snapshots, leader_completeness, log_rules, match_index,
-    membership, message_rules, needless_snapshots, needless_step_down, overdue_elections, restored_log,
+    commit_durability, entry_terms, fixed_timeouts, heartbeats, ignored_snapshots, leader_completeness, log_rules,
+    match_index, membership, message_rules, needless_snapshots, needless_step_down, overdue_elections, restored_log,
     slow_backtracking, term_and_index_regression, unjustified_rejections, without_views,
 };
 use testbed::check::Finding;
@@ -68,9 +68,9 @@ pub(crate) trait Watcher: Debug + Send {
         Ok(())
     }
 
-    /// Returns true if [`hear`](Self::hear) compares an outgoing message with its sender's view. If so, the call to
-    /// `hear` is deferred until that view is up to date, which may be after the message has arrived.
-    fn reads_view(&self) -> bool {
+    /// Returns true if [`hear`](Self::hear) compares this outgoing message with its sender's view. If so, the call
+    /// to `hear` is deferred until that view is up to date, which may be after the message has arrived.
+    fn reads_view(&self, _event: &MessageEvent<'_>) -> bool {
         false
     }
 
@@ -137,6 +137,7 @@ macro_rules! all_watchers {
 // to harm (externally visible damage). Harm itself is detected by `outside_witness.rs`.
 all_watchers! {
     senders: message_rules::Senders where is_intact,
+    entry_terms: entry_terms::EntryTerms where is_intact,
     monotone: term_and_index_regression::Monotone where is_intact,
     applied_terms: applied_terms::AppliedTerms where is_intact,
     one_vote_per_term: OneVotePerTerm where is_intact,

@@ -9,6 +9,7 @@
 
 mod alternative {
     mod blame;
+    mod causes;
     mod debugger;
     mod expectations;
     mod no_ops;

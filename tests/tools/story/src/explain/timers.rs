@@ -72,6 +72,10 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
     } else if shown.is_empty() {
         // No timer resets were recorded, so show the recent requests that should not have reset the timer.
         let rejected = events.rev().filter(|it| it.number > since && is_reason_to_wait(run, it) == Some(false));
+        // If the finding cites some of them, the others are too early or too late to explain the election.
+        let is_cited = |it: Event<'_>| run.trace.reply_to(it).is_some_and(|it| run.finding.moments.contains(&it.at));
+        let has_cited = rejected.clone().any(is_cited);
+        let rejected = rejected.filter(|arrival| !has_cited || is_cited(arrival));
         steps.extend(rejected.take(SETTINGS_SHOWN).map(|arrival| run.described(arrival)));
     }
     steps.push(reason_step);

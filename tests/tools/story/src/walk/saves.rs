@@ -4,32 +4,59 @@ use grading::check::{Class, Code};
 use raft_interface::ServerId;
 
 use super::{Hop, Walk, Weight, back};
-use crate::events::What::{Boot, Flow, LogMismatch, Probe, Restart, Sync, ThreadEnd, Vote, Write};
+use crate::events::What::{Boot, Compact, Flow, LogMismatch, Probe, Restart, Sync, ThreadEnd, Vote, Write};
 use crate::events::descriptions::seconds;
 use crate::events::{Action, Event, Key, Promise};
+use crate::facts::incoming_snapshot;
 
 impl<'a> Walk<'a> {
     /// Traces a failed disk probe to the reply or sync that triggered it.
     pub(super) fn behind_disk(&mut self, probe: Event<'a>) -> Option<Hop<'a>> {
         let step = self.trace.cause(probe)?;
+        let (vote, loss) = match probe.what {
+            // The vote shows only that the restored log is less up to date. The entry itself may be on the disk.
+            Probe { lacks: Some(Promise::Entry(index)) } => (
+                format!("to a candidate that lacks entry {index}"),
+                format!("the restored log ends before index {index} or in an earlier term than that entry"),
+            ),
+            _ => (
+                "that contradicts its earlier vote".to_owned(),
+                "the disk or the restored state lacks its earlier vote".to_owned(),
+            ),
+        };
+        if step.sent().is_none() || self.run.finding.code == Code::RestartVotesForShorterLog {
+            self.guess(format!("{loss}, or the server grants votes that it must deny"));
+        }
         if step.sent().is_some() {
             // A probe requests a vote, so it also fails if the disk is correct but the server's voting logic is not.
             let is_voting_wrong = matches!(self.run.finding.code, Code::SecondVote | Code::VoteForShorterLog)
                 && !self.trace.on_node_after(step).any(is!(Restart));
             return if is_voting_wrong { Some(Hop::AsReported) } else { back(Self::behind_reply, step) };
         }
-        let (vote, promised) = match probe.what {
-            Probe { lacks: Some(Promise::Entry(index)) } => ("to a candidate that lacks", format!("entry {index}")),
-            _ => ("that contradicts", "its earlier vote".to_owned()),
-        };
         let sync = self.trace.sentence(step)?;
-        self.tell(Weight::Path, step, format!("{sync}; a copy started from that disk grants a vote {vote} {promised}"));
-        let other = "the server grants votes that it must deny";
-        self.guess(format!("the disk or the restored state lacks {promised}, or {other}"));
+        self.tell(Weight::Path, step, format!("{sync}; a copy started from that disk grants a vote {vote}"));
         let Some(request) = self.trace.linked(step, Key::REQUEST) else {
             return self.mark(self.run.section_before(step)?, "the disk fails its check after this critical section");
         };
         self.mark_handler(request, &format!("the disk fails its check after this {}", request.arrived()?.method))
+    }
+
+    /// Examines the request in `send`, which names the finding's entry with a term that it cannot have.
+    pub(super) fn behind_impossible_entry(&mut self, send: Event<'a>) -> Option<Hop<'a>> {
+        let index = self.run.finding.index?;
+        // The entry's term may have come from a snapshot or a request since the restart, instead of from the disk.
+        let is_source = |event: &Event<'a>| match event.what {
+            Compact { index: last } => last == index,
+            _ => incoming_snapshot(event) == Some(index) || self.run.entry_in(event, index).is_some(),
+        };
+        let source = self.trace.since_restart(send).find(is_source);
+        let restart = self.trace.on_node_before(send).find(is!(Restart));
+        let Some(restart) = restart.filter(|_| source.is_none()) else {
+            self.show(Weight::Evidence, source);
+            return back(Self::behind_request, send);
+        };
+        self.show(Weight::Path, self.trace.on_node_after(restart).find(is!(Boot(_))).unwrap_or(restart));
+        self.suspect("the code that saves or restores the log and the snapshot, or in the code that builds requests")
     }
 
     /// Examines a state that was already wrong when its server restarted.

@@ -94,6 +94,7 @@ impl<'a> Walk<'a> {
                     run.events_of(run.peer()?).find(is!(Apply { index, .. } if Some(index) == run.finding.index))?;
                 back(Self::behind_commands, [first, delivery?])
             }
+            EntryOfLaterTerm => back(Self::behind_impossible_entry, run.noticed().filter(is!(What::Send(_)))?),
             CommitUnjustified => back(Self::behind_commit, (run.noticed()?, run.finding.index?)),
             TwoLeaders | TooFewVotes | StaleVotesCounted if boot.is_none() => back(Self::behind_leadership, server),
             ApplyOutOfOrder | SnapshotBehindService => back(Self::behind_delivery, delivery?),

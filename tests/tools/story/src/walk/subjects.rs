@@ -89,6 +89,7 @@ fn of_code(code: Code) -> &'static [Subject] {
         // A log has changed wrongly, or disagrees with another.
         EntriesRemoved | SuffixDropped | SuffixKept | LeaderRemovesEntries => &[Office, Entry, Input],
         EntryNotSent | EntryNotOfLeader => &[Office, Input],
+        EntriesRenumbered => &[Snapshots],
         IndexReused | AppliedWithoutMajority | CommittedCommandLost => &[LastCommand],
         CommitAfterGap | CommitOfConflict | CommitOfOtherEntry | CommandCommittedDiffers => &[Entry, PeerEntry, Input],
         LeaderCommitsOtherEntry | LeaderLacksCommittedEntry | ElectableWithoutEntry => &[Entry, PeerEntry, Input],
@@ -114,6 +115,7 @@ fn of_code(code: Code) -> &'static [Subject] {
         VoteRequestOfFollower | VoteRequestWithoutCandidacy | LeaderMessageOfNonLeader => &[OfficeChange, Output],
         LastEntryOverstated | LastEntryUnderstated => &[Office, LastEntry, Output],
         EntryDiffersFromOwn | SnapshotSentWithOtherTerm => &[Office, Entry, Output],
+        EntryOfLaterTerm => &[Output],
         SecondVote | SpareVoteChanged | VoteTakenBack | VoteLeftOver => &[Votes, LowerTerm, Input],
         TermFalls | CommitIndexFalls | AppliedIndexFalls | SnapshotIndexFalls | OldSnapshotInstalled => &[Decrease, Input],
 

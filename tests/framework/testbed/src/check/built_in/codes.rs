@@ -378,7 +378,7 @@ codes! {
     MissedNotification = "missed-notification", Some(Rule::Stuck), Warning, Stuck,
         "thread `{thread}` was not notified when its condition became true";
     ApplyLate = "apply-late", Some(Rule::Stuck), Warning, Stuck,
-        "{node} knew[ at {since}] that index {expected} was committed|, but [by {at} ]|its service had not \
+        "{node} knew[ at {cited}] that index {expected} was committed|, but [by {at} ]|its service had not \
          received it{subject}";
     ThreadLeftAfterKill = "thread-left-after-kill", Some(Rule::Stuck), Warning, Stuck,
         "{node} was killed[ at {since}], but its thread `{thread}` is still waiting";
@@ -570,4 +570,10 @@ codes! {
          majority during the entry's own term";
     CandidacySavedLate = "candidacy-saved-late", Some(Rule::PersistedBeforePromised), Warning, PromisedBeforePersisted,
         "{node} requested {peer}'s vote in term {term}[ at {at}]|, but |it had not saved its candidacy yet";
+    EntryOfLaterTerm = "entry-of-later-term", Some(Rule::EntryIdentity), Safety, Safety,
+        "{node}'s {subject} to {peer}[ at {at}] named entry {index} of term {actual}|, but |the request's own term was \
+         only {term}";
+    EntriesRenumbered = "entries-renumbered", Some(Rule::EntryIdentity), Safety, Safety,
+        "{node} moved its log's `base` to index {index}[ at {at}]|, but |it discarded too few entries, so entry \
+         {expected} became entry {actual}";
 }

@@ -54,6 +54,7 @@ impl Code {
             | EntriesRemoved
             | EntriesNotAppended
             | EntryNotSent
+            | EntriesRenumbered
             | VoteForShorterLog
             | SuffixDropped
             | SuffixKept
@@ -147,6 +148,7 @@ mod tests {
                 "restart-votes-again",
                 "restart-votes-for-shorter-log",
                 "commit-unjustified",
+                "entry-of-later-term",
             ]
         );
     }

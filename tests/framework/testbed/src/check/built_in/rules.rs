@@ -85,6 +85,7 @@ rules! {
     PersistedBeforePromised = "PersistedBeforePromised", Property, "Figure 2, persistent state";
     ApplyOrder = "ApplyOrder", Property, "Figure 2, sec. 5.3";
     SnapshotMatches = "SnapshotMatches", Property, "sec. 7";
+    EntryIdentity = "EntryIdentity", Property, "sec. 5.3";
     LockHeld = "LockHeld", Property, "";
     Deadlock = "Deadlock", Property, "";
     Stuck = "Stuck", Property, "";

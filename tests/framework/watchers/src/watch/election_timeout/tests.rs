@@ -276,6 +276,13 @@ fn a_late_election_names_all_events_that_fit_or_none_2a() {
 }
 
 #[test]
+fn a_denied_vote_one_timeout_before_a_late_election_is_suspected_2a() {
+    let finding = judged(&[Starts(0), Heard(50, 2, 2), Other(350, 2), Other(700, 2), Begins(750, 3)]).unwrap_err();
+    assert!(finding.message().contains("when it denied a vote at 0.350s, which"), "{}", finding.message());
+    assert_eq!(finding.moments, [Duration::from_millis(350)]);
+}
+
+#[test]
 fn an_event_more_than_a_timeout_before_a_late_election_is_not_suspected_2a() {
     let steps = [Starts(0), Heard(50, 2, 2), Heard(300, 1, 2), Begins(2000, 3)];
     let message = judged(&steps).expect_err("1950 ms are too many").message();

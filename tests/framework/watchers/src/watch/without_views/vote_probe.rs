@@ -16,7 +16,7 @@ use raft_interface::{ApplyMsg, EntryId, RequestVoteArgs, ServerId, Settings, Ter
 use crate::student::{Start, VoteRequester, student};
 use crate::watch::recovery_check::{RESTORE_TIME, trial_config};
 use crate::watch::{AboutEntry, ClusterModel};
-use testbed::check::{Code, Finding, Rule};
+use testbed::check::{Code, Finding};
 
 /// The state that a server must remember after a restart. Each `Duration` is the time of the message that requires it.
 #[derive(Clone, Copy, Debug, Default)]
@@ -117,12 +117,9 @@ impl Restarted {
         let stored = [self.snapshot, obligations.stored_snapshot];
         let snapshot = obligations.snapshot.filter(|(id, _)| stored.contains(&Some(*id)));
         let Some(((id, since), candidate)) = snapshot.max(obligations.entry).zip(rivals.next()) else { return Ok(()) };
-        let finding = finding(Code::RestartVotesForShorterLog, since).due_entry(id);
-        let finding = if snapshot.is_some_and(|(end, _)| end == id) {
-            finding.rule(Rule::InstallSnapshot7).subject("received a snapshot ending with")
-        } else {
-            finding.subject("acknowledged")
-        };
+        let is_of_snapshot = snapshot.is_some_and(|(end, _)| end == id);
+        let deed = if is_of_snapshot { "received a snapshot ending with" } else { "acknowledged" };
+        let finding = finding(Code::RestartVotesForShorterLog, since).due_entry(id).subject(deed);
         let last = match id.index {
             0 => return Ok(()),
             1 => EntryId::default(),

@@ -51,11 +51,12 @@ fn a_vote_has_the_term_of_its_request() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
-fn a_late_election_singles_out_none_of_the_events_that_may_have_reset_the_timer() {
+fn a_late_election_suspects_only_the_events_one_timeout_before_it() {
     Report::of("timer-restarted-on-step-down,no-view", "backup_2b --seed 3 --strict=election-too-late")
         .says("it later denies the request")
         .omits("at 8.755s, which is no reason")
-        .marks("raft.ask(");
+        .says("saw a higher term and denied a vote at 8.885s")
+        .marks_in("request_vote", ".lock()");
 }
 
 #[test]
@@ -108,7 +109,7 @@ fn a_leader_with_too_few_votes_is_shown_with_the_replies_that_it_got() {
 fn entries_that_get_new_indexes_are_not_said_to_be_appended() {
     for step in ["step_drops_entries_2d", "step_install_rsm"] {
         Report::of("snapshot-keeps-entries", &format!("{step} --seed 0 --no-shrink"))
-            .says("its `base` moved from index 0 to")
+            .says("error[entries-renumbered]")
             .says("the log changes here")
             .omits("appended entry");
     }

@@ -42,6 +42,7 @@ impl Field {
 
             EntriesRemoved | SuffixDropped | LeaderRemovesEntries => (Self::RemovedEntries, ""),
             GapAccepted | EntryNotSent | EntryNotOfLeader | CommandStoredDiffers => (Self::AddedEntries, ""),
+            EntriesRenumbered => (Self::AddedEntries, ""),
             SnapshotIndexFalls | OldSnapshotInstalled | StaleSnapshotInstalled => (Self::Snapshot, ""),
 
             CommitPastLog | FollowerCommitsFirst | CommitAfterGap | CommitOfConflict | CommitOfOtherEntry
