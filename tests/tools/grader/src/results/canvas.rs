@@ -30,9 +30,21 @@ const TOTALS: [&str; 8] = [
     "Override Grade",
 ];
 
-/// Returns the authors of the submissions that came from a Canvas download, if there are any. `title` is the column of
-/// the folder's earlier import file.
-pub(super) fn from_download(assignment: &Assignment, grades: &[Grade], title: Option<&str>) -> Option<Roster> {
+/// Returns the title of the assignment that an import without a sheet creates. Returns `None` if the column of the folder's
+/// `earlier` import file is a title that the instructor chose, because unscaled scores would be wrong there.
+pub(super) fn own_title(assignment: &Assignment, earlier: Option<&str>) -> Option<String> {
+    let parts = Vec::from_iter(assignment.parts.iter().map(|part| part.name.to_uppercase()));
+    let short = format!("Lab {}", parts.join(" "));
+    // Canvas would put the unscaled scores in an existing assignment with this title, so choose an unlikely one.
+    let title = format!("{short} (out of {})", assignment.of());
+    match earlier {
+        None => Some(title),
+        Some(earlier) => [title, short].into_iter().find(|own| own == earlier),
+    }
+}
+
+/// Returns the authors of the submissions that came from a Canvas download, if there are any.
+pub(super) fn from_download(grades: &[Grade], title: String) -> Option<Roster> {
     let mut names = BTreeMap::new();
     let mut is_from_canvas = false;
     for grade in grades {
@@ -41,13 +53,10 @@ pub(super) fn from_download(assignment: &Assignment, grades: &[Grade], title: Op
             names.extend(id.as_deref().and_then(sheet::id).map(|id| (id, &grade.submission.name)));
         }
     }
-    let parts = Vec::from_iter(assignment.parts.iter().map(|part| part.name.to_uppercase()));
-    // Canvas would put the unscaled scores in an existing assignment with this title, so choose an unlikely one.
-    let new_title = format!("Lab {} (out of {})", parts.join(" "), assignment.of());
     is_from_canvas.then(|| Roster {
         platform: Platform::Canvas,
         headings: HEADINGS.map(String::from).into(),
-        column: title.map_or(new_title, String::from),
+        column: title,
         maximum: None,
         students: names.into_iter().map(|(id, name)| student(id, name, "")).collect(),
     })

@@ -3,7 +3,8 @@
 //! The grader never learns whether a file was imported, except from a later sheet. It therefore keeps every score that
 //! may be on the platform. A sheet may also be older than the latest import, so each command that changes a score
 //! writes an *update file*, which contains only the new and changed rows. Update files are numbered and never
-//! rewritten: merging two could repeat an imported row, and replacing one could lose a row that was not imported.
+//! rewritten: merging two could repeat an imported row, and replacing one could lose a row that was not imported. A new sheet
+//! shows what is on the platform, so the full file then replaces them all.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -22,8 +23,10 @@ pub(super) struct Exports {
     pub(super) column: String,
     /// For each student's ID, the exported scores that may be on the platform, oldest first.
     pub(super) scores: BTreeMap<String, Vec<f64>>,
-    /// The students whose grade in the stored sheet the instructor has agreed to replace.
-    pub(super) confirmed: BTreeSet<String>,
+    /// The students for whom a sheet has shown an exported score. Their cells become empty only if someone clears them.
+    imported: BTreeSet<String>,
+    /// The scores with which the instructor has agreed to replace grades in the stored sheet.
+    pub(super) confirmed: BTreeMap<String, f64>,
 }
 
 impl Exports {
@@ -51,18 +54,19 @@ impl Exports {
             };
             if let Some((id, score)) = id.zip(number::parse(row.last()?)) {
                 exports.scores.insert(id.to_owned(), vec![score]);
-                exports.confirmed.insert(id.to_owned());
+                exports.confirmed.insert(id.to_owned(), score);
             }
         }
         Some(exports)
     }
 
-    /// Returns true if importing `score` would replace a grade that this folder has not exported, without the
-    /// instructor's consent.
+    /// Returns true if importing `score` would replace a grade that this folder has not exported, or fill a cell that
+    /// someone has cleared, without the instructor's consent.
     pub(super) fn protects(&self, student: &Student, score: f64) -> bool {
         let mut own_scores = self.scores.get(&student.id).into_iter().flatten().chain([&score]);
         let is_own = number::parse(&student.grade).is_some_and(|grade| own_scores.any(|own| *own == grade));
-        !student.grade.is_empty() && !is_own && !self.confirmed.contains(&student.id)
+        let is_entered = if student.grade.is_empty() { self.imported.contains(&student.id) } else { !is_own };
+        is_entered && self.confirmed.get(&student.id) != Some(&score)
     }
 
     /// Records that `score` is exported, and returns true if it is new or differs from the student's previous one.
@@ -74,11 +78,12 @@ impl Exports {
         let grade = number::parse(&student.grade);
         let imported = scores.iter().position(|score| Some(*score) == grade);
         scores.drain(..imported.unwrap_or(0));
+        self.imported.extend(imported.map(|_| student.id.clone()));
         is_change
     }
 
     fn new(platform: Platform, column: String) -> Self {
-        Self { platform, column, scores: BTreeMap::new(), confirmed: BTreeSet::new() }
+        Self { platform, column, scores: BTreeMap::new(), imported: BTreeSet::new(), confirmed: BTreeMap::new() }
     }
 
     fn is_for(&self, roster: &Roster) -> bool {
@@ -108,6 +113,16 @@ impl UpdateFiles {
         let number = self.numbers.last().map_or(1, |last| last.saturating_add(1));
         self.numbers.insert(number);
         self.name(number)
+    }
+
+    /// Deletes the files, and returns a line that says so if there were any.
+    pub(super) fn withdraw(self, out: &Path) -> Result<String, String> {
+        let names = self.names();
+        for path in names.iter().map(|name| out.join(name)) {
+            fs::remove_file(&path).map_err(crate::files::at(&path))?;
+        }
+        let line = format!("Deleted the updates for the previous sheet, so do not import them: {}\n", names.join(", "));
+        Ok(if names.is_empty() { String::new() } else { line })
     }
 
     /// Returns the names of the files, oldest first.

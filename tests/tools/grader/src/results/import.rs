@@ -16,7 +16,7 @@ use crate::status::Status;
 use crate::submission::Account;
 
 const ENTERED_GRADE: &str =
-    "Left out, because the sheet has a grade that this folder has not exported; to replace it, pass --replace-grades";
+    "Left out, because someone else has set or cleared the grade in the sheet; to replace it, pass --replace-grades";
 
 /// The students on a platform, taken from the `--sheet` file or from the bulk download. Its fields are part of the
 /// format of the stored settings.
@@ -158,16 +158,16 @@ impl Roster {
                 }
             };
             let points = self.scale(assignment.tenths(grade), assignment.of());
-            if exports.protects(student, points) {
-                if !replace_grades {
-                    gaps.push((ENTERED_GRADE, format!("{} has {}, not {points}", student.label(), student.grade)));
-                    continue;
-                }
-                exports.confirmed.insert(student.id.clone());
+            let is_entered = exports.protects(student, points);
+            if is_entered && !replace_grades {
+                let cell = if student.grade.is_empty() { "an empty cell" } else { &student.grade };
+                gaps.push((ENTERED_GRADE, format!("{} has {cell}, not {points}", student.label())));
+                continue;
             }
+            exports.confirmed.extend(is_entered.then(|| (student.id.clone(), points)));
             // Both platforms accept a decimal point in every locale.
             let row = Vec::from_iter(student.cells.iter().cloned().chain([points.to_string()]));
-            if exports.add(student, points) {
+            if exports.add(student, points) || is_entered {
                 changed_rows.push(row.clone());
             }
             rows.push(row);

@@ -41,6 +41,9 @@ use crate::grade::{Assignment, Grade};
 use crate::status::Status;
 use crate::submission::Account;
 
+const NEEDS_SHEET: &str =
+    "The import file is for an assignment whose maximum score is unknown. To update it, pass --sheet.";
+
 impl ResultOptions {
     /// Writes all result files into `out`, and returns the text for standard output.
     pub(crate) fn write(&self, out: &Path, assignment: &Assignment, grades: &[Grade]) -> Result<String, String> {
@@ -70,7 +73,14 @@ impl ResultOptions {
         let names = Vec::from_iter(results.iter().map(|(name, _)| *name));
         self.protect_inputs(out, &names)?;
         // Once the settings record a score as exported, no later update file contains it, so those files come first.
-        let update_advice: String = imports.iter().map(|import| write_update(out, import)).collect::<Result<_, _>>()?;
+        let mut update_advice = String::new();
+        for import in &imports {
+            update_advice += &match settings.has_new_sheet {
+                true if json::is_in(out) => UpdateFiles::find(out, import.platform).withdraw(out)?,
+                true => String::new(),
+                false => write_update(out, import)?,
+            };
+        }
         settings.write(out)?;
         for (name, bytes) in &results {
             files::replace(&out.join(name), bytes)?;
@@ -152,16 +162,18 @@ fn imports(
     let mut advice = None;
     match &settings.sheet {
         Sheet::Stored(roster) => rosters.push(roster.clone()),
-        Sheet::Lost => advice = Some("The import file was made from a sheet. To update it, pass --sheet again."),
+        Sheet::Lost => advice = Some(NEEDS_SHEET),
         Sheet::Unused => {
             // Canvas puts an unknown column in a new assignment, but Moodle would put unscaled scores in the real one.
             let earlier = settings.exports.iter().find(|exports| exports.platform == Platform::Canvas);
-            rosters.extend(canvas::from_download(assignment, grades, earlier.map(|exports| exports.column.as_str())));
+            let title = canvas::own_title(assignment, earlier.map(|exports| exports.column.as_str()));
+            advice = title.is_none().then_some(NEEDS_SHEET);
+            rosters.extend(title.and_then(|title| canvas::from_download(grades, title)));
             let moodle = moodle::from_download(grades);
             if settings.column.as_ref().is_some_and(|column| column.eq_ignore_ascii_case(moodle::GRADE)) {
                 rosters.extend(moodle);
             } else {
-                advice = moodle.map(|_| moodle::NO_SHEET_NOTE);
+                advice = advice.or(moodle.map(|_| moodle::NO_SHEET_NOTE));
             }
         }
     }

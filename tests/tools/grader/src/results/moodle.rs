@@ -76,7 +76,10 @@ fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) 
     let Some((grade, maximum)) = (1..header.len()).rev().filter(is_grade).find_map(maximum_after) else {
         return Err(match wanted {
             Some(wanted) => {
-                format!("cannot find a \"{wanted}\" column followed by a maximum grade column; omit --column")
+                format!(
+                    "cannot find a \"{wanted}\" column followed by the same maximum grade in every row; correct \
+                     --column, or download the worksheet again"
+                )
             }
             None => {
                 "cannot find a grade column followed by a maximum grade column; set the assignment's grade type to \

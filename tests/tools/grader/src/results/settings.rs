@@ -31,6 +31,9 @@ pub(super) struct Settings {
     /// One record for each assignment that the folder has filled in. Version 1 lacks them.
     #[serde(default)]
     pub(super) exports: Vec<Exports>,
+    /// True if this command has passed a sheet that differs from the stored one.
+    #[serde(skip)]
+    pub(super) has_new_sheet: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -73,15 +76,15 @@ impl Settings {
     /// Infers the settings of a folder that has stored none.
     fn from_import_files(out: &Path) -> Self {
         let exports = exports_in_import_files(out);
-        let column = exports.first().map(|exports| exports.column.clone());
-        let is_from_gradebook = column.as_deref().and_then(canvas::title_and_id).is_some();
+        let is_from_gradebook = exports.iter().any(|exports| assignment_id(&exports.column).is_some());
         let has_used_sheet = is_from_gradebook || out.join(FORMER_SHEET_NOTE).exists();
         let sheet = if has_used_sheet { Sheet::Lost } else { Sheet::Unused };
-        Self { version: VERSION, sheet, column, due: None, exports }
+        Self { version: VERSION, sheet, column: None, due: None, exports, has_new_sheet: false }
     }
 
     /// Stores a sheet. The instructor's consent to replace the grades of the previous one does not extend to it.
     pub(super) fn use_sheet(&mut self, roster: &Roster) {
+        self.has_new_sheet = self.roster() != Some(roster);
         self.sheet = Sheet::Stored(roster.clone());
         self.exports.iter_mut().for_each(|exports| exports.confirmed.clear());
     }

@@ -144,3 +144,49 @@ fn the_import_file_of_an_earlier_release_counts_as_exported() {
         assert_eq!(course.rows(""), "bob 45");
     }
 }
+
+#[test]
+fn a_new_sheet_withdraws_the_update_files_of_the_previous_one() {
+    for course in Course::on_each_platform() {
+        course.grade(&[50, 40], &course.sheet([""; 4]));
+        course.grade(&[50, 40, 30], "");
+        let text = course.grade(&[50, 45, 30], &course.sheet(["50", "40", "15", ""]));
+        assert_eq!(course.rows(""), "ada 50, bob 45");
+        assert!(!text.contains("import only the updates"), "{text}");
+        let update = course.desk.path(&format!("grades/{}-update-1.csv", course.platform));
+        assert!(!update.exists(), "it would replace cy's 15");
+    }
+}
+
+#[test]
+fn a_replaced_grade_is_in_an_update_file_and_the_consent_is_for_that_score() {
+    for course in Course::on_each_platform() {
+        course.grade(&[50], &course.sheet([""; 4]));
+        course.grade(&[50], &course.sheet(["35", "", "", ""]));
+        course.grade(&[50], "--replace-grades");
+        assert_eq!(course.rows("-update-1"), "ada 50");
+        course.grade(&[55], "");
+        assert_eq!(course.rows(""), "");
+    }
+}
+
+#[test]
+fn an_imported_grade_that_someone_has_cleared_stays_empty() {
+    for course in Course::on_each_platform() {
+        course.grade(&[50, 40], &course.sheet([""; 4]));
+        course.grade(&[50, 40], &course.sheet(["50", "", "", ""]));
+        let text = course.grade(&[50, 40], &course.sheet([""; 4]));
+        assert_eq!(course.rows(""), "bob 40");
+        assert!(text.contains("ada (1) has an empty cell, not 50"), "{text}");
+    }
+}
+
+#[test]
+fn scaled_scores_do_not_become_unscaled_when_the_settings_are_lost() {
+    for course in Course::on_each_platform() {
+        course.grade(&[50], &course.sheet([""; 4]));
+        fs::remove_file(course.desk.path("grades/result-settings.json")).unwrap();
+        assert!(course.grade(&[50, 40], "").contains("--sheet"));
+        assert_eq!(course.rows(""), "ada 50");
+    }
+}

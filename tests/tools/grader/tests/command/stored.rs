@@ -42,18 +42,20 @@ fn a_stored_import_file_is_left_alone_without_its_sheet() {
 }
 
 #[test]
-fn a_stored_import_file_without_a_sheet_keeps_its_column() {
-    for (account, file, heading) in [
-        (CANVAS, "grades/canvas.csv", "Student,ID,Section,Raft\r\n"),
-        (MOODLE, "grades/moodle.csv", "Identifier,Full name,Last modified (grade),Grade\r\n"),
+fn a_stored_import_file_without_a_sheet_is_updated_only_if_its_column_is_our_own() {
+    for (account, file, heading, is_updated) in [
+        (CANVAS, "grades/canvas.csv", "Student,ID,Section,Lab 2A\r\n", true),
+        (CANVAS, "grades/canvas.csv", "Student,ID,Section,Raft\r\n", false),
+        (MOODLE, "grades/moodle.csv", "Identifier,Full name,Last modified (grade),Grade\r\n", false),
     ] {
         let desk = Desk::new();
         desk.write(JOURNAL, stored_journal("ada-11", account, "null", "d"));
         desk.write("grades/grades.json", r#"{ "format": "raftlab-grades" }"#);
         desk.write(file, heading);
-        desk.run("report grades", 0);
+        let output = desk.output("report grades");
         let text = desk.read(file);
-        assert!(text.starts_with(heading) && text.ends_with(",10\r\n"), "{text}");
+        assert!(text.starts_with(heading) && text.ends_with(",10\r\n") == is_updated, "{text}");
+        assert!(is_updated || output.contains("--sheet") && output.contains("do not upload it"), "{output}");
     }
 }
 

@@ -221,7 +221,7 @@ fn a_wrong_sheet_is_rejected_before_the_grading_with_the_next_step() {
         (&GRADEBOOK.replace(",12,", ",1.2E+11,"), Some("71"), "the ID of Lovelace, Ada is \"1.2E+11\""),
         (&GRADEBOOK.replace(",12,", ",11,"), Some("71"), "Lovelace, Ada (11) has two rows"),
         (scale, None, "set the assignment's grade type to Point"),
-        (WORKSHEET, Some("Status"), "omit --column"),
+        (WORKSHEET, Some("Status"), "correct --column"),
         ("Identifier,Full name,Grade,Maximum grade\nParticipant 5,Ada,,10\n", None, "Last modified (grade)"),
     ];
     for (sheet, column, words) in cases {
