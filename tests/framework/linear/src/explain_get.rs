@@ -74,8 +74,8 @@ fn from_the_future(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedTe
     None
 }
 
-/// Detects a get's result that lacks a write which had completed before the get began, and which no put can have
-/// overwritten.
+/// Detects a get's result that lacks a write which had completed before the get began. It skips a write that the
+/// result's own put may have overwritten, or that another put surely has.
 fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     // A write may have been overwritten by the put that starts the result, unless it definitely came after that put.
     let hiders = read.base().map(|base| writes.writers(base));
@@ -87,12 +87,17 @@ fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) 
     let is_there = |piece: Piece<'_>| {
         if piece.is_put { read.text.starts_with(piece.text) } else { !read.places(piece).is_empty() }
     };
-    let is_gone = |&(write, piece): &(usize, Piece<'_>)| {
-        evidence.precedes(write, evidence.bad) && !is_hidden(write) && !piece.text.is_empty() && !is_there(piece)
-    };
     let pieces = evidence.indexes.iter().filter_map(|index| Some((*index, Piece::of(&evidence.history[*index])?)));
-    let mut gone: Vec<_> = pieces.filter(is_gone).collect();
-    gone.sort_by_key(|(write, _)| (evidence.operation(*write).returned_at, *write));
+    let completed = pieces.filter(|(write, _)| evidence.precedes(*write, evidence.bad));
+    let puts = completed.clone().filter(|(_, piece)| piece.is_put).map(|(put, _)| put);
+    let last_put = puts.max_by_key(|put| evidence.operation(*put).called_at);
+    let is_gone = |&(write, piece): &(usize, Piece<'_>)| {
+        let is_overwritten = last_put.is_some_and(|put| evidence.precedes(write, put));
+        !is_overwritten && !is_hidden(write) && !piece.text.is_empty() && !is_there(piece)
+    };
+    let mut gone: Vec<_> = completed.filter(is_gone).collect();
+    // The last put comes first, because it may have overwritten the writes that overlap it.
+    gone.sort_by_key(|(write, _)| (Some(*write) != last_put, evidence.operation(*write).returned_at, *write));
     for (write, piece) in &gone {
         let later = read.pieces.iter().find_map(|later| {
             let writer = writes.writer(*later)?;

@@ -311,6 +311,18 @@ fn stale() {
 }
 
 #[test]
+fn a_write_that_a_put_has_overwritten_is_not_called_missing() {
+    let writes = ["0 0..1 append k a", "0 2..3 append k b", "0 4..5 put k c", "0 6..7 put k d", "0 8..9 append k e"];
+    for get in ["1 10..11 get k -> \"\"", "1 10..11 get k -> b", "1 10..11 get k -> e"] {
+        let found = breach(&[&writes[..], &[get]].concat());
+        assert!(found.message.contains("which is missing \"d\""), "{}", found.message);
+        assert_eq!(found.other, Some(3));
+    }
+    // An append that overlaps the last put may have been overwritten too.
+    assert_eq!(breach(&["0 0..2 append k a", "1 1..3 put k b", "2 4..5 get k -> \"\""]).other, Some(1));
+}
+
+#[test]
 fn lost() {
     says(
         &["0 0..1 append k a", "1 2..3 append k b", "2 4..5 get k -> b"],
