@@ -14,9 +14,6 @@ use super::node_clock::{Seconds, nanos};
 use super::stack_traces::Stack;
 use crate::base::stack_traces;
 
-/// The advice in a report on a busy loop. labsim cannot tell a loop that polls from one that only computes.
-pub(crate) const LOOP_ADVICE: &str = "check the loop's exit condition; if it depends on another thread or on time, wait with a Condvar, a channel or a sleep";
-
 /// The first thing that went wrong in a run, captured at the point where it happened.
 ///
 /// This crate's `docs/failures.md` shows an example report for each kind of failure.
@@ -47,8 +44,8 @@ pub struct Failure {
     /// The name of the thread in which the failure happened.
     pub thread: String,
     /// The failing thread's stack trace, excluding labsim and std frames. For a panic, it is captured if
-    /// `RUST_BACKTRACE` is set or the run is recorded. For other failures, it is captured only if it was needed to find
-    /// the source location.
+    /// `RUST_BACKTRACE` is set or the run is recorded. For other failures, it is captured only if `place` would
+    /// otherwise be unknown, or is outside the program's own code.
     pub backtrace: Option<String>,
     /// The stack trace of each live thread, if [`Config::stacks`](crate::Config::stacks) is enabled.
     pub stacks: Vec<ThreadStack>,

@@ -30,6 +30,11 @@ pub(crate) fn is_provided(place: &str) -> bool {
     IS_PROVIDED.get().is_some_and(|test| test(place))
 }
 
+/// Returns true if `file` belongs neither to provided code nor to a library.
+pub(crate) fn is_programs_own(file: &str) -> bool {
+    is_students(file, "") && !is_provided(file)
+}
+
 /// Returns a note for failure reports if this program's location prevents its stacks from having source lines.
 pub fn missing_lines_note() -> Option<&'static str> {
     missing_lines_note_for(std::env::consts::OS, &std::env::current_exe().ok()?)

@@ -176,6 +176,9 @@ impl Core {
     /// Returns the time on the running thread's clock after `timeout` has elapsed, or `None` (no deadline) on overflow.
     pub(crate) fn deadline(&self, timeout: Duration) -> Option<u64> {
         self.mark_time_used();
+        if timeout.is_zero() {
+            self.count_zero_timeout();
+        }
         self.clock_now().checked_add(u64::try_from(timeout.as_nanos()).ok()?)
     }
 

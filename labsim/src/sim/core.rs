@@ -35,6 +35,7 @@ use crate::base::event::Field;
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::{CallSite, Incarnation};
 use crate::base::random_stream::scramble;
+use crate::base::stack_traces;
 use crate::world::World;
 use crate::world::recorder::Recorder;
 
@@ -156,9 +157,13 @@ impl Core {
         Failure { node, ..Failure::new(kind, message, Duration::from_nanos(self.now()), self.current_name()) }
     }
 
-    /// Fails the run and marks it as over. The failure is attributed to the running thread.
+    /// Fails the run and marks it as over. The failure is attributed to the running thread. If `place` is outside the
+    /// program's own code, the failure also gets that thread's stack, which shows the line that led there.
     #[track_caller]
     pub(crate) fn fail(&self, kind: FailureKind, message: String, place: Option<CallSite>) {
+        if place.is_some_and(|place| !stack_traces::is_programs_own(place.file())) && !self.world.has_failed() {
+            self.request_failing_stack();
+        }
         let place = place.map(ToString::to_string);
         self.fail_with(Failure { place, ..self.failure(kind, message) });
     }

@@ -131,6 +131,7 @@ impl Core {
         self.report_unjoined_panic();
         self.report_unfinished_panic();
         self.ending.stop();
+        self.collect_failing_stack();
         if self.config.stacks {
             self.collect_stacks();
         }
@@ -232,7 +233,7 @@ impl Core {
         outcome.trace = self.recording.take_trace();
         outcome.cpu = self.ending.cpu_start.elapsed() + self.detectors.watchdog.nested_cpu();
         if let Err(failure) = &mut outcome.result {
-            failure.raw_stacks = self.detectors.stacks.take();
+            self.detectors.stacks.add_to(failure);
         }
         Some(outcome)
     }

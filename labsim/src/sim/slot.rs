@@ -173,6 +173,8 @@ pub(super) struct Slot {
     /// lock.
     pub(super) waits_briefly: bool,
     pub(super) held: Vec<Held>,
+    /// The source location that spawned the thread.
+    pub(super) spawned_at: CallSite,
     /// The source location at which the thread's last finished critical section began. Until it first releases a lock,
     /// this is where the thread was spawned.
     pub(super) last_section: CallSite,
@@ -283,6 +285,7 @@ impl Slot {
             ends_with_host: false,
             waits_briefly: false,
             held: Vec::new(),
+            spawned_at: place,
             last_section: place,
             joiners: Vec::new(),
             draws: Draws::default(),

@@ -97,6 +97,8 @@ impl Core {
         if table.count() >= self.config.thread_limit {
             let limit = self.config.thread_limit;
             let most_common = table.most_common_name();
+            // The spawn that reaches the limit may have nothing to do with the threads that have piled up.
+            let place = table.crowded_line().unwrap_or(place);
             drop(table); // `fail` borrows the table to look up the thread's name.
             let most_common = most_common.map_or(String::new(), |(count, name, incarnation)| {
                 format!(", {count} of them {}", self.name_with_node(&name, incarnation))
@@ -156,6 +158,7 @@ impl Core {
         thread.since = now;
         thread.cause = cause;
         thread.draws = draws;
+        thread.spawned_at = new.place;
         thread.last_section = new.place;
         thread.returns_if_killed = true;
 

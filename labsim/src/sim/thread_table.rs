@@ -12,7 +12,7 @@ use super::slot::{Held, Slot, Status, Waiter};
 use super::timers::{Timer, Timers};
 use crate::base::config::Config;
 use crate::base::ids::{CallSite, Incarnation};
-use crate::base::shared_sort;
+use crate::base::{shared_sort, stack_traces};
 
 /// Stale timers, whose threads have already been woken, are purged when the timer queue's length exceeds this number
 /// plus twice its length after the previous purge.
@@ -65,6 +65,21 @@ impl ThreadTable {
         }
         let most = counts.into_iter().max_by_key(|(_, (count, _))| *count);
         most.map(|((name, _), (count, incarnation))| (count, name.clone(), incarnation))
+    }
+
+    /// Returns the line of the program's own code that accounts for the most threads, if they are at least a quarter of
+    /// all threads. An RPC needs up to three. A thread counts for the line that spawned it or, if provided code did,
+    /// for the line at which it has stopped.
+    pub(super) fn crowded_line(&self) -> Option<CallSite> {
+        let mut counts = BTreeMap::<CallSite, usize>::new();
+        for thread in self.slots.iter().filter(|slot| slot.status != Status::Free) {
+            let mut lines = [thread.spawned_at, thread.place].into_iter();
+            if let Some(line) = lines.find(|line| stack_traces::is_programs_own(line.file())) {
+                *counts.entry(line).or_default() += 1;
+            }
+        }
+        let (line, count) = counts.into_iter().max_by_key(|(_, count)| *count)?;
+        (4 * count >= self.count()).then_some(line)
     }
 
     #[inline]

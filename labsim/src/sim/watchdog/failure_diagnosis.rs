@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::process_status::{is_traced, memory_in_use};
 use super::shared_run_state::{ANSWER_WITHIN, Fate, Progress, SharedRunState, StopRequest, is_fatal, name_of};
-use crate::base::failure::{Failure, FailureKind, LOOP_ADVICE};
+use crate::base::failure::{Failure, FailureKind};
 use crate::base::outcome::Outcome;
 use crate::base::stack_traces::Stack;
 use crate::sim::os::signal_mailbox::{SignalKind, SignalReport};
@@ -211,13 +211,17 @@ fn holds_global_lock(stack: &Stack) -> bool {
 const ASYNC_RUNTIMES: [&str; 6] =
     ["tokio::", "async_std::", "async_io::", "futures_executor::", "futures_lite::", "pollster::"];
 
-/// Returns the failure kind and message for a stalled thread, based on its stack trace.
+/// The advice for a loop that never calls labsim. labsim cannot tell a loop that polls from one that only computes.
+const LOOP_ADVICE: &str = "check the loop's exit condition; if it depends on another thread or on time, wait with a \
+                           Condvar, a channel or a sleep";
+
+/// Returns the failure kind and message for a stalled thread, based on its stack trace. The message omits the source
+/// line, which is the failure's `place`.
 fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (FailureKind, String) {
-    let at = stack.place().map_or(String::new(), |place| format!(" (at {place})"));
     let seconds = limit.as_secs_f32();
     if busy {
         let message = format!(
-            "thread `{thread}` ran without calling into labsim for {seconds:.1} s of real time{at}\n  {LOOP_ADVICE}"
+            "thread `{thread}` ran without calling into labsim for {seconds:.1} s of real time\n  {LOOP_ADVICE}"
         );
         return (FailureKind::BusyLoop, message);
     }
@@ -233,7 +237,7 @@ fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (
         (None, Some(callee)) => format!("a system call in {callee}; simulated code must not use blocking I/O"),
         (None, None) => "a system call; simulated code must not use blocking I/O".to_owned(),
     };
-    (FailureKind::OutsideWorld, format!("thread `{thread}` is blocked on {what}{at}"))
+    (FailureKind::OutsideWorld, format!("thread `{thread}` is blocked on {what}"))
 }
 
 /// Returns the std primitive that a stalled thread is blocked on, and the recommended replacement. `mentions` searches

@@ -260,6 +260,10 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
                     if ended.abandoned {
                         endless_loop::mark(&mut failure);
                     }
+                    // Only a recorded run has the stack of an ordinary panic, so its story marks the caller instead.
+                    if ended.abandoned || failure.kind != FailureKind::Panic {
+                        super::provided_code::move_to_caller(&mut failure, job.case.test.part.name);
+                    }
                     run.outcome = outcome_of(failure, ended.notes, &artifacts, &log);
                 }
             }

@@ -10,6 +10,7 @@ use std::sync::LazyLock;
 
 use course_config::layout;
 use grading::suites::{self, Registry};
+use labsim::Failure;
 use labsim::record::{Event, Record, Value};
 
 use super::{Run, sources, variable};
@@ -33,6 +34,21 @@ pub(super) fn annotate(record: &mut Record, run: &Run) {
     let provided = files.into_iter().filter(|file| is_provided(file, run.job.case.test.part.name));
     let provided = Value::List(provided.map(|file| file.to_owned().into()).collect());
     record.events[end].fields.push(("provided", provided));
+}
+
+/// If `failure` is located in provided code or in a library, moves it to the innermost of the student's lines that led
+/// there. `part` is the part under test.
+pub(super) fn move_to_caller(failure: &mut Failure, part: &str) {
+    let is_own = |place: &&str| {
+        let file = place.split(':').next().unwrap_or_default();
+        !file.starts_with('/') && !is_provided(file, part)
+    };
+    let Some(backtrace) = &failure.backtrace else { return };
+    if failure.place.as_deref().filter(is_own).is_none()
+        && let Some(caller) = backtrace.lines().filter_map(|frame| Some(frame.rsplit_once(" at ")?.1)).find(is_own)
+    {
+        failure.place = Some(caller.to_owned());
+    }
 }
 
 /// Hides the notes written by crates that the starter provides already solved, unless `LAB_VERBOSE` is set.

@@ -70,7 +70,8 @@ pub(crate) fn explainers(code: Code) -> &'static [Explainer] {
     }
 }
 
-/// Returns the origin of a failure that is caused by an invalid call, a message storm or a panic in provided code.
+/// Returns the origin of a failure that is caused by an invalid call or a message storm, or that happens in provided
+/// code.
 pub(crate) fn origin(run: &Run<'_>) -> Option<Origin> {
     let finding = run.finding;
     let mark = |event: Event<'_>, place: &str, label| {
@@ -89,10 +90,18 @@ pub(crate) fn origin(run: &Run<'_>) -> Option<Origin> {
         let send = traffic::most_frequent_call(run)?;
         return mark(send, send.site()?, "this line makes more calls than any other");
     }
-    if finding.code == Code::Panic && !finding.place.as_deref().is_some_and(|place| run.is_own(place)) {
-        return run.end.stack().iter().rev().find_map(|line| mark(run.end, line, "this call panics"));
+    if finding.place.as_deref().is_some_and(|place| run.is_own(place)) {
+        return None;
     }
-    None
+    match finding.code {
+        Code::Panic => run.end.stack().iter().rev().find_map(|line| mark(run.end, line, "this call panics")),
+        Code::WaitUnderLock => {
+            let thread = run.end.threads().into_iter().find(|it| Some(&it.name) == finding.thread.as_ref())?;
+            let label = "this lock is held during a wait in provided code";
+            thread.holds.iter().rev().find_map(|held| mark(run.end, &held.place, label))
+        }
+        _ => None,
+    }
 }
 
 fn about<'a>(run: &'a Run<'a>, subjects: &[Subject]) -> Story {

@@ -383,7 +383,7 @@ codes! {
     ThreadLeftAfterKill = "thread-left-after-kill", Some(Rule::Stuck), Warning, Stuck,
         "{node} was killed[ at {since}], but its thread `{thread}` is still waiting";
     BusyLoop = "busy-loop", Some(Rule::BusyLoop), Failure, Stuck,
-        "thread `{thread}` is looping without ever blocking";
+        "thread `{thread}` keeps running in a loop";
     OutsideWorld = "outside-world", Some(Rule::OutsideWorld), Failure, Panic,
         "thread `{thread}` used something outside the simulation";
     NoLeader = "no-leader", Some(Rule::NoLeader), Failure, Liveness,
