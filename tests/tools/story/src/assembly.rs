@@ -22,10 +22,7 @@ impl Story {
     pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
         match finding {
             Some(finding) => Self::with_origin(record, servers, finding).0,
-            None => {
-                let steps = highlights::of_run(record, servers);
-                Self { headline: "All checks passed".to_owned(), steps, ..Self::default() }
-            }
+            None => highlights::of_run(record, servers),
         }
     }
 

@@ -6,7 +6,7 @@ use grading::check::RuleId;
 use crate::events::{Event, GroupRecord};
 use crate::explain::Act;
 use crate::facts::Run;
-use crate::overview::needed_faults;
+use crate::overview::{needed_faults, restarts};
 use crate::stall::{Clue, Rank};
 use crate::time::Measurement;
 use crate::walk::Walk;
@@ -55,6 +55,7 @@ pub(crate) fn choose<'a>(run: &'a Run<'a>, group: &GroupRecord<'_>, candidates: 
         None => walk.into_story(),
     };
     add_clues(run, &clues, &mut story);
+    let analyzed = story.steps.clone();
     if measurement.is_some() && clues.is_empty() {
         // Earlier faults and single messages would distract from the account.
         story.steps = vec![run.finding_step()];
@@ -64,6 +65,7 @@ pub(crate) fn choose<'a>(run: &'a Run<'a>, group: &GroupRecord<'_>, candidates: 
     if let Some(act) = act.filter(|act| origin.as_ref() == Some(&act.mark)) {
         act.add_to(&mut story.steps);
     }
+    restarts::add(&mut story.steps, run, &analyzed);
 
     let account = measurement.map(|measurement| measurement.account);
     story.rule = TimeAccount::rule_for(account.as_ref(), run.finding).and_then(RuleId::statement);

@@ -1,6 +1,7 @@
 //! Tests failure explanations using hand-written lists of events.
 
 mod of_calls;
+mod of_claims;
 mod of_commits;
 mod of_elections;
 mod of_faults;
@@ -198,9 +199,9 @@ fn too_many_messages_are_summed_up_2b() {
     assert_eq!(
         texts(&end(written, 0, 0, &with(found, |found| found.sent_since = Some(Duration::from_millis(begun))))),
         [
-            "S0 sends 3 messages to S1 from 0.002s to 0.004s, one every 1.0 ms on average, 60 bytes in total; \
-             the largest: Ask request: 30 bytes long",
-            "S0 sends 1 message to S2, 40 bytes in total; the largest: Ask request: 40 bytes long",
+            "S0 sends 3 messages to S1 from 0.002s to 0.004s, one every 1.0 ms on average, 60 bytes in total, \
+             and gets no reply; the largest: Ask request: 30 bytes long",
+            "S0 sends 1 message to S2, 40 bytes in total, and gets no reply; the largest: Ask request: 40 bytes long",
         ]
     );
 }

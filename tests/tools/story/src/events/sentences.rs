@@ -209,13 +209,21 @@ impl<'a> Trace<'a> {
     }
 
     /// Returns true if `vote` repeats the server's previous vote, in a term in which `candidate` has not asked for it.
+    /// A server that begins the term itself, or requests votes in it, has voted for itself again.
     fn keeps_vote(&'a self, vote: Event<'a>, candidate: ServerId) -> bool {
         let Some(previous) = self.since_restart(vote).find(is!(Vote { .. })) else { return false };
         let Vote { term, .. } = vote.what else { return false };
         let is_request = |it: Message<'_>| it.asks_for_vote() && it.from == candidate && it.term == term;
+        let mut received = self.on_node_before(vote).filter_map(|event| event.arrived());
+        let is_cast = if vote.node == Some(candidate) {
+            let mut sent = self.on_node_after(vote).filter_map(|event| event.sent());
+            !received.any(|message| message.term == term) || sent.any(is_request)
+        } else {
+            received.any(is_request)
+        };
         matches!(previous.what, Vote { candidate: Some(earlier), .. } if earlier == candidate)
             && self.is_complete()
-            && !self.on_node_before(vote).filter_map(|event| event.arrived()).any(is_request)
+            && !is_cast
     }
 
     /// Returns the last index of the new snapshot in the view update that contains `change`, if there is one.

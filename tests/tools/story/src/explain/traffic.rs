@@ -16,6 +16,8 @@ use crate::{Step, Story, grouped, step};
 const WINDOW: Duration = Duration::from_millis(100);
 /// The number of requests within `WINDOW` that counts as a message storm.
 const STORM: usize = 500;
+/// An interval below this one is shown in microseconds.
+const FINE_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A message with its `send` event.
 type Sent<'a> = (Event<'a>, Message<'a>);
@@ -84,36 +86,48 @@ fn fate(run: &Run<'_>, request: Message<'_>) -> Option<Step> {
 }
 
 /// Builds a story that summarizes the requests sent during `time`, for a failure of too much traffic. Each of the
-/// busiest pairs of sender and receiver gets a line: the number of requests, their pace, how many were sent in reaction to a reply,
-/// and the largest one.
+/// busiest pairs of sender and receiver gets a line.
 fn summed_up(run: &Run<'_>, time: Range<Duration>) -> Option<Story> {
     let during = requests(run).filter(|(event, _)| time.contains(&event.at));
     let all = grouped(during.map(|(event, sent)| ((sent.from, sent.to, sent.method), (event, sent))));
-    let mut most: Vec<_> =
-        all.into_values().map(|all| (all.iter().map(|(_, sent)| sent.bytes).sum::<u64>(), all)).collect();
-    most.sort_by_key(|(bytes, all)| Reverse((*bytes, all.len())));
-    let describe = |(bytes, all): (u64, Vec<Sent<'_>>)| {
-        let (event, largest) = all.iter().rev().max_by_key(|(_, sent)| sent.bytes)?;
-        let causes = all.iter().filter_map(|(event, _)| run.trace.trigger(event)?.arrived());
-        let answers = match causes.filter(|cause| !cause.is_request).count() {
-            0 => String::new(),
-            count => format!(", {count} of them triggered by a reply"),
-        };
-        let (count, messages) = (all.len(), if all.len() == 1 { "message" } else { "messages" });
-        let pace = match (all[0].0.at, all[count - 1].0.at) {
-            (first, last) if first < last => {
-                let interval = millis((last - first) / (count as u32 - 1));
-                format!(" from {}s to {}s, one every {interval} on average", seconds(first), seconds(last))
-            }
-            _ => String::new(),
-        };
-        let [from, to] = [largest.from, largest.to].map(|node| run.trace.name(node));
-        let size = format!("{bytes} bytes in total; the largest: {}", message(largest));
-        Some(step(event, format!("{from} sends {count} {messages} to {to}{pace}{answers}, {size}")))
-    };
-    let mut steps: Vec<Step> = most.into_iter().take(STEPS_MAX).filter_map(describe).collect();
+    let mut streams = Vec::from_iter(all.into_values());
+    streams.sort_by_cached_key(|stream| Reverse((total_bytes(stream), stream.len())));
+    let mut steps = Vec::from_iter(streams.iter().take(STEPS_MAX).filter_map(|stream| summary(run, stream)));
     steps.sort_by_key(Step::event_number);
     (!steps.is_empty()).then(|| Story { steps, ..run.story([]) })
+}
+
+/// Describes the requests from one sender to one receiver: their number, pace and size, and how many got a reply.
+fn summary(run: &Run<'_>, stream: &[Sent<'_>]) -> Option<Step> {
+    let (event, largest) = stream.iter().rev().max_by_key(|(_, sent)| sent.bytes)?;
+    let (first, _) = stream.first()?;
+    let (last, _) = stream.last()?;
+    let count = stream.len();
+    let is_complete = first.number >= run.trace.complete_from();
+    let at_least = if is_complete { "" } else { "at least " };
+
+    let [from, to] = [largest.from, largest.to].map(|node| run.trace.name(node));
+    let messages = if count == 1 { "message" } else { "messages" };
+    let mut text = format!("{from} sends {at_least}{count} {messages} to {to}");
+    if first.at < last.at {
+        text += &format!(" from {}s to {}s", seconds(first.at), seconds(last.at));
+        let interval = (last.at - first.at) / (count as u32 - 1);
+        let interval =
+            if interval < FINE_INTERVAL { format!("{} µs", interval.as_micros()) } else { millis(interval) };
+        text.extend(is_complete.then(|| format!(", one every {interval} on average")));
+    }
+    text += &format!(", {at_least}{} bytes in total", total_bytes(stream));
+    match stream.iter().filter(|(_, sent)| run.answer_to(*sent).is_some()).count() {
+        0 if !is_complete => {}
+        0 => text += ", and gets no reply",
+        1 => text += &format!(", and gets {at_least}1 reply"),
+        replies => text += &format!(", and gets {at_least}{replies} replies"),
+    }
+    Some(step(event, format!("{text}; the largest: {}", message(largest))))
+}
+
+fn total_bytes(stream: &[Sent<'_>]) -> u64 {
+    stream.iter().map(|(_, sent)| sent.bytes).sum()
 }
 
 fn requests<'a>(run: &Run<'a>) -> impl DoubleEndedIterator<Item = Sent<'a>> + use<'a> {

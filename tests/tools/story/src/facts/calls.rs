@@ -129,6 +129,20 @@ impl<'a> Run<'a> {
         self.first_receipt(arrival).is_some()
     }
 
+    /// Returns the arrival of the attempt of `call` that was executed first, which may be a duplicate. With Raft, that
+    /// is the first whose entry reaches a service. Otherwise, it is the first copy that reaches the call's last server.
+    pub(crate) fn first_executed(&self, call: &ClientCall<'a>) -> Option<Event<'a>> {
+        let last = call.last_request()?;
+        let attempts = call.requests.iter().filter(|request| request.message.method == last.message.method);
+        if self.group_with(last.message.to).is_some_and(|group| group.is_raft) {
+            let arrivals = attempts.flat_map(|request| request.arrivals.iter().copied());
+            let executed = arrivals.filter_map(|arrival| Some((self.first_receipt(arrival)?.number, arrival)));
+            return executed.min_by_key(|(receipt, _)| *receipt).map(|(_, arrival)| arrival);
+        }
+        let copies = attempts.filter(|request| request.message.to == last.message.to && request.is_copy_of(last));
+        copies.flat_map(|request| request.arrivals.iter().copied()).min_by_key(|arrival| arrival.number)
+    }
+
     /// Returns true if a service or a view shows a different entry at the index of the entry for `arrival`. The record
     /// may show an entry to be neither committed nor replaced.
     pub(crate) fn is_replaced(&self, arrival: Event<'a>) -> bool {

@@ -8,7 +8,7 @@ use raft_interface::{RoleName, ServerId, Term};
 
 use crate::events::descriptions::names;
 use crate::events::{ClusterState, Event, GroupRecord, Trace, TypedEvent, What};
-use crate::{Step, step};
+use crate::{Step, Story, step};
 
 const CHAPTERS_MAX: usize = 40;
 
@@ -21,26 +21,33 @@ enum Topic {
     Leader,
 }
 
-/// Returns the highlights of all server groups, and the lab's own events that it has flagged as highlights.
-pub(crate) fn of_run(record: &Record, servers: usize) -> Vec<Step> {
+/// Returns the story of a passing run: the highlights of all server groups, and the lab's own events that it has flagged
+/// as highlights. A note says how many did not fit.
+pub(crate) fn of_run(record: &Record, servers: usize) -> Story {
     let whole = Trace::new(record);
     let mut steps = Vec::new();
+    let mut omitted = 0;
     for group in GroupRecord::all(record, servers) {
         let own_trace = group.own_trace();
         let trace = own_trace.as_ref().unwrap_or(&whole);
-        let mut own = chapters(trace, group.servers());
-        if group.layout.name.is_none() && !group.layout.is_raft {
-            own.extend(first_calls(trace));
-        }
+        let all = chapters(trace, group.servers());
+        let has_calls = group.layout.name.is_none() && !group.layout.is_raft;
+        let calls = if has_calls { first_calls(trace) } else { Vec::new() };
+        let total = all.len() + calls.len();
+        let mut own = most_important(all);
+        own.extend(calls.into_iter().take(CHAPTERS_MAX));
+        omitted += total - own.len();
         steps.extend(own.into_iter().map(|step| Step { text: group.named(&step.text), ..step }));
     }
     let narrated = whole.events.iter().filter(|event| event.is_highlight());
     steps.extend(narrated.filter_map(|event| Some(step(event, event.narration()?))));
     steps.sort_by_key(Step::event_number);
-    steps
+    let note = format!("This story shows only {} of the run's {} notable events", steps.len(), steps.len() + omitted);
+    let beside = Vec::from_iter((omitted > 0).then_some(note));
+    Story { headline: "All checks passed".to_owned(), steps, beside, ..Story::default() }
 }
 
-fn chapters<'a>(trace: &'a Trace<'a>, servers: usize) -> Vec<Step> {
+fn chapters<'a>(trace: &'a Trace<'a>, servers: usize) -> Vec<(Topic, Step)> {
     let mut cluster = ClusterState::new(servers);
     let won: BTreeSet<Term> = trace.events.iter().filter_map(TypedEvent::won_term).collect();
     let mut candidates: BTreeMap<Term, Vec<ServerId>> = BTreeMap::new();
@@ -77,13 +84,24 @@ fn chapters<'a>(trace: &'a Trace<'a>, servers: usize) -> Vec<Step> {
         };
         Some((Topic::Change, step(event, text)))
     };
-    let mut all: Vec<(Topic, Step)> = trace.events.iter().filter_map(chapter).collect();
+    trace.events.iter().filter_map(chapter).collect()
+}
+
+/// Returns at most `CHAPTERS_MAX` of `all` chapters. If even the new leaders are too many, it keeps the first ones and
+/// the last, whose line counts those in between.
+fn most_important(mut all: Vec<(Topic, Step)>) -> Vec<Step> {
     for left_out in [Topic::Diversion, Topic::Partition, Topic::Change] {
         if all.len() > CHAPTERS_MAX {
             all.retain(|(topic, _)| *topic != left_out);
         }
     }
-    all.into_iter().take(CHAPTERS_MAX).map(|(_, step)| step).collect()
+    let mut steps = Vec::from_iter(all.into_iter().map(|(_, step)| step));
+    if steps.len() > CHAPTERS_MAX {
+        let skipped = steps.drain(CHAPTERS_MAX - 1..steps.len() - 1).count();
+        let elections = if skipped == 1 { "election that is" } else { "elections that are" };
+        steps[CHAPTERS_MAX - 1].text += &format!(", after {skipped} more {elections} not listed");
+    }
+    steps
 }
 
 /// Lists the first call of each client. These are highlights for servers without Raft, and they ensure that each client
@@ -94,7 +112,7 @@ fn first_calls(trace: &Trace<'_>) -> Vec<Step> {
         let What::Invoke { client, what } = event.what else { return None };
         clients.insert(client).then(|| step(event, format!("C{client} begins with {what}")))
     };
-    trace.events.iter().filter_map(first).take(CHAPTERS_MAX).collect()
+    trace.events.iter().filter_map(first).collect()
 }
 
 /// Describes a change to the links. Changes by the final recovery check say so, to distinguish them from faults.

@@ -271,6 +271,8 @@ impl<'a> Faults<'a> {
                 _ if reply.is_of_raft() => return None,
                 LossCause::Cut => "is lost on a cut link",
                 LossCause::Crashed => "is lost in a crash",
+                // The caller has taken the reply to another copy of its request, so it misses nothing.
+                LossCause::Unawaited if self.run.answer_to(reply).is_some() => return None,
                 LossCause::Unawaited => "finds no thread waiting for it",
             };
             let [from, to] = [reply.from, reply.to].map(|node| self.trace.name(node));

@@ -6,9 +6,10 @@ use grading::check::Code;
 use raft_interface::Index;
 
 use super::repeating::Exchange;
+use super::threads::Thread;
 use super::{Clue, Rank, Stall};
 use crate::events::Action::{Put, Spawn};
-use crate::events::What::{Append, Apply, Commit, Deadline, Flow, Installed, Return, Role, Send, Sync};
+use crate::events::What::{Append, Applied, Apply, Commit, Deadline, Flow, Installed, Return, Role, Send, Sync};
 use crate::events::descriptions::joined;
 use crate::events::{Body, Event, Key, Message, Wait};
 use crate::time::SILENCE_MIN;
@@ -206,12 +207,35 @@ impl<'a> Stall<'a> {
             let last = thread.last().filter(|last| last.is_in_raft() && last.wait() != Some(Wait::Send))?;
             let name = self.trace.thread_name(last);
             let is_applier = appliers.contains(name) || appliers.is_empty() && !otherwise_busy.contains(name);
-            let mut clue = is_applier.then(|| self.stopped(Rank::PendingWork, thread, Some(due)))??;
+            let stopped = || is_applier.then(|| self.stopped(Rank::PendingWork, thread, Some(due)))?;
+            let mut clue = self.unsent_entries(thread).or_else(stopped)?;
             let text = format!("{} knows that entry {} is committed", self.trace.actor(due), self.known_commit(due)?);
             clue.lines.push(self.run.line(due, text));
             Some(clue)
         });
         clues.collect()
+    }
+
+    /// Describes a `thread` that has advanced its server's applied index, if no thread of that server has tried to send
+    /// anything to the service since. The thread's later waits are then not the problem.
+    fn unsent_entries(&self, thread: Thread<'_, 'a>) -> Option<Clue<'a>> {
+        let offer = self.events_of(thread[0].node).rfind(|event| event.does(Put) && event.is_apply_message());
+        let unsent = thread.iter().filter(|event| offer.is_none_or(|offer| offer.number < event.number));
+        let mut advances = unsent.filter_map(|event| match event.what {
+            Applied { index, before } if index > before => Some((*event, index)),
+            _ => None,
+        });
+        let (first, index) = advances.next().filter(|(first, _)| self.is_old(first))?;
+        // The thread may have left the sending to another one, which may be waiting for the service.
+        let is_handed_over = self.trace.in_thread_after(first).any(is!(Flow(Put | Spawn)));
+        let last_of_sender = offer.and_then(|offer| self.thread_of(offer)?.last());
+        if is_handed_over || last_of_sender.is_some_and(|last| last.wait() == Some(Wait::Send)) {
+            return None;
+        }
+        let later = advances.next_back().map_or(String::new(), |(_, last)| format!(" and later to {last}"));
+        let deed = format!("{} sets the last applied index to {index}{later}", self.who(first));
+        let label = "the applied index advances here, but the service receives nothing";
+        Some(self.clue(Rank::PendingWork, first, format!("{deed}, but sends nothing to the service"), label))
     }
 
     /// Returns the commit index that a server publishes or sends in `event`.

@@ -2,7 +2,9 @@
 
 use super::{Clue, Rank, Stall};
 use crate::events::Action::{Lock, Put, Request, Spawn, Take};
-use crate::events::What::{self, Call, Compact, Deliver, Flow, Invoke, Return, Send, ThreadBegin, ThreadEnd, Waits};
+use crate::events::What::{
+    self, Applied, Call, Compact, Deliver, Flow, Invoke, Progress, Return, Send, ThreadBegin, ThreadEnd, Values, Waits,
+};
 use crate::events::{Event, Wait};
 use crate::grouped;
 
@@ -31,6 +33,7 @@ impl<'a> Stall<'a> {
         self.run.own_place(last).filter(|_| last.wait_end().is_none_or(|end| end >= self.run.end.at))?;
         let is_work = |event: Event<'a>| match event.what {
             Send(_) | Deliver(_) | Flow(Spawn) | Invoke { .. } | What::Result { .. } | Return { .. } => true,
+            Applied { .. } | Progress(_) | Values { .. } => true,
             // Polling through Raft's channels and retrying a blocked send do not count as work.
             Flow(Take) => event.is_in_raft() == last.is_in_raft(),
             Flow(Put) => event.is_in_raft() == last.is_in_raft() && event.place() != last.place(),

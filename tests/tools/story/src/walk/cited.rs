@@ -3,7 +3,7 @@
 use raft_interface::RoleName;
 
 use super::Walk;
-use super::Weight::{Cited, Context, Evidence, Path};
+use super::Weight::{self, Cited, Context, Evidence, Path};
 use crate::events::What::{Crash, Loss, Role};
 use crate::events::descriptions::seconds;
 use crate::events::sentences::{entry, quote, says};
@@ -26,6 +26,9 @@ impl<'a> Walk<'a> {
     pub(crate) fn show_call(&mut self, call: &ClientCall<'a>, other: Option<&str>) {
         let ClientCall { invoke, client, what, .. } = *call;
         let mut notable = self.notable_requests(call);
+        // If the call's result does not come from the attempt that was executed first, the story needs that attempt.
+        let answered = call.answered(self.trace).map(|arrival| arrival.number);
+        let executed = self.run.first_executed(call).filter(|it| answered.is_some_and(|own| own != it.number));
         match call.result.filter(|(result, _)| result.number < self.run.end.number) {
             Some((result, ending)) => {
                 let mut text = format!("C{client}'s {}, called at {}, returns", quote(what, None), seconds(invoke.at));
@@ -48,6 +51,9 @@ impl<'a> Walk<'a> {
         for request in notable {
             let other = messages.iter().rfind(|other| other.body != request.message.body);
             self.show_request(request.send, other.copied());
+        }
+        if let Some(arrival) = executed {
+            self.keep_arrival(arrival);
         }
     }
 
@@ -79,6 +85,20 @@ impl<'a> Walk<'a> {
         Some(())
     }
 
+    /// Like [`keep_request_of`](Self::keep_request_of). If `arrival` delivers a duplicate, also keeps a line for it.
+    fn keep_arrival(&mut self, arrival: Event<'a>) -> Option<()> {
+        let request = arrival.arrived()?;
+        let send = self.trace.sending_of(request)?;
+        if !self.has_line(send) {
+            self.show_request(send, None);
+        }
+        self.show(Path, send);
+        if self.trace.arrivals_of(request.call).next()?.number != arrival.number {
+            self.show_duplicate(Path, arrival, send);
+        }
+        Some(())
+    }
+
     /// Adds lines for a request and its first duplicate. A long request is shortened to where it differs from `other`.
     fn show_request(&mut self, send: Event<'a>, other: Option<Message<'a>>) -> Option<()> {
         let request = send.sent_request()?;
@@ -94,10 +114,15 @@ impl<'a> Walk<'a> {
             arrivals.iter().any(|arrival| arrival.entry().is_some() || self.trace.reply_to(arrival).is_some());
         self.tell(if has_effect { Evidence } else { Context }, send, text);
 
-        let copy = arrivals.get(1)?;
-        let text = format!("A duplicate of the request that {client} sent at {} reaches {server}", seconds(send.at));
-        self.tell(Evidence, copy, text + &self.handling(copy, copy));
+        self.show_duplicate(Evidence, arrivals.get(1)?, send);
         Some(())
+    }
+
+    /// Adds a line for `copy`, the arrival of a duplicate of the request that `send` sends.
+    fn show_duplicate(&mut self, weight: Weight, copy: Event<'a>, send: Event<'a>) {
+        let [client, server] = [send, copy].map(|event| self.trace.actor(event));
+        let text = format!("A duplicate of the request that {client} sent at {} reaches {server}", seconds(send.at));
+        self.tell(weight, copy, text + &self.handling(copy, copy));
     }
 
     /// Describes how a server handled the request in `arrival`, as a clause to append to the line of the event `told`.

@@ -50,6 +50,10 @@ impl<'a> Walk<'a> {
         self.tell(Weight::Path, event, self.trace.actor(event) + words.as_ref());
     }
 
+    pub(super) fn has_line(&self, event: Event<'_>) -> bool {
+        self.lines.iter().any(|line| line.step.event == event.number)
+    }
+
     /// Returns true if the lines trace the incorrect value through at least one event.
     pub(crate) fn has_path(&self) -> bool {
         self.lines.iter().any(|line| line.weight == Weight::Path)

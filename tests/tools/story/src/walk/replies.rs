@@ -158,7 +158,39 @@ impl<'a> Walk<'a> {
         if run.received_before(wrong.reply).next().and_then(|receipt| receipt.received_index()) < Some(index) {
             return self.behind_early_read(wrong, index);
         }
+        if !is_doubled && let Some(stop) = self.behind_restored_retry(wrong) {
+            return Some(stop);
+        }
         back(Self::behind_service_state, ServiceState { seen: wrong.reply, effect, repeated, read })
+    }
+
+    /// Examines the reply to a retry, if its service knows the call's first entry only from a snapshot. Such a service
+    /// may answer from a stored result, so the reply says nothing about the writes that it seems to lack.
+    fn behind_restored_retry(&mut self, retry: &Answer<'a>) -> Option<Hop<'a>> {
+        let run = self.run;
+        let is_in_log =
+            |arrival: &Event<'a>| run.is_committed(arrival) && run.group_of(arrival) == run.group_of(retry.reply);
+        let first =
+            retry.copies.iter().copied().filter(is_in_log).min_by_key(|arrival| arrival.entry().map(|it| it.index))?;
+        let index = first.entry()?.index;
+        let restore = run.restore_before(retry.reply).filter(|restore| restore.received_index() >= Some(index))?;
+        // If the first attempt got the same reply, the result was wrong before the restore.
+        if self.trace.reply_message(first).map(|reply| reply.body) == retry.reply.sent().map(|reply| reply.body) {
+            return None;
+        }
+        let label = format!("the service handles a snapshot here that covers entry {index}, the call's first entry");
+        let stop = self.mark(run.handling_of(restore)?, label)?;
+
+        self.keep_request_of(first);
+        self.show_making(restore);
+        self.show_restore(restore);
+        let server = self.trace.actor(retry.reply);
+        let note = format!(
+            "the request was already executed as entry {index}; {server} restored a snapshot that covers it, and then answered a retry"
+        );
+        self.story.beside.push(note);
+        self.guess("making or restoring a snapshot loses some of the state, such as a result that is kept for retries");
+        Some(stop)
     }
 
     /// Examines a reply whose server had not yet received the entry at `index`, which the reply contradicts.

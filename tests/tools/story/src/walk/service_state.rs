@@ -43,7 +43,7 @@ impl<'a> Walk<'a> {
         let Some((section, encoding)) = run.making_of(restore) else {
             return self.suspect("the code that makes or restores snapshots");
         };
-        self.pass(encoding, format!("'s service makes the snapshot that ends with entry {last}"));
+        self.show_making(restore);
         let is_inherited = run.restore_before(encoding).is_some_and(|earlier| earlier.received_index() >= Some(index));
         if is_inherited || repeated.and_then(|repeated| repeated.entry()).is_some_and(|again| again.index <= last) {
             return back(Self::behind_service_state, ServiceState { seen: encoding, ..state });
@@ -174,6 +174,16 @@ impl<'a> Walk<'a> {
         self.pass(decoding, format!("'s service decodes the data from {}", self.trace.actor(encoding)));
         self.guess("data that moves to another group does not record which calls were executed");
         self.mark(decoding, "the group decodes data here, and then receives a request that is also in the sender's log")
+    }
+
+    /// Adds a line in which a service makes the snapshot that `restore` receives.
+    pub(super) fn show_making(&mut self, restore: Event<'a>) -> Option<()> {
+        let (_, encoding) = self.run.making_of(restore)?;
+        self.pass(
+            encoding,
+            format!("'s service makes the snapshot that ends with entry {}", restore.received_index()?),
+        );
+        Some(())
     }
 
     pub(super) fn show_restore(&mut self, restore: Event<'a>) -> Option<()> {
