@@ -10,6 +10,7 @@
 mod alternative {
     mod blame;
     mod causes;
+    mod claims;
     mod debugger;
     mod expectations;
     mod no_ops;
