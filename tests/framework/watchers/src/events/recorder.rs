@@ -380,7 +380,7 @@ pub fn drifts(server: usize, rate_ppm: i32) {
 #[doc(hidden)]
 pub fn stalls_service(server: usize, duration: std::time::Duration) {
     let micros = testbed::events::micros(duration);
-    record::emit("service_stall", || vec![("server", server.into()), ("duration_us", micros.into())]);
+    record::emit("service_stall", || vec![("server", server.into()), ("duration_us", micros)]);
 }
 
 /// Records that a scenario or a step, as `by` says, drops, delays or duplicates the message that is leaving in this

@@ -527,4 +527,6 @@ fn the_installed_lab_says_where_a_command_can_be_run() {
     for (verb, workspace) in [("new", Some(root())), ("watch", starter), ("later", starter)] {
         assert_eq!(missing_command::workspace_for(verb, workspace).ok(), workspace, "{verb}");
     }
+    assert!(missing_command::not_forwarded("list").ends_with("run: cargo lab list"));
+    assert!(missing_command::not_forwarded("wacth").starts_with("unknown command"));
 }

@@ -86,16 +86,6 @@ impl Identity {
         marks
     }
 
-    /// Returns true for a Gradescope submission whose time is unknown, even if its export had no metadata at all.
-    pub(crate) fn lacks_time(&self) -> bool {
-        let is_from_gradescope = match self.account {
-            Account::Gradescope { .. } => true,
-            Account::None => super::platform::gradescope_number(&self.name).is_some(),
-            Account::Canvas { .. } | Account::Moodle { .. } => false,
-        };
-        is_from_gradescope && self.submitted_at.is_none()
-    }
-
     /// Returns a number that is higher for the same student's later uploads, if the platform provides one.
     pub(crate) fn sequence(&self) -> Option<u128> {
         self.attachment.as_ref().map(|file| file.id).or_else(|| self.submitted_at?.try_into().ok())

@@ -85,6 +85,18 @@ pub(super) fn gradescope_number(name: &str) -> Option<&str> {
     name.strip_prefix("submission_").filter(|number| is_number(number))
 }
 
+impl Identity {
+    /// Returns true for a Gradescope submission whose time is unknown, even if its export had no metadata at all.
+    pub(crate) fn lacks_time(&self) -> bool {
+        let is_from_gradescope = match self.account {
+            Account::Gradescope { .. } => true,
+            Account::None => gradescope_number(&self.name).is_some(),
+            Account::Canvas { .. } | Account::Moodle { .. } => false,
+        };
+        is_from_gradescope && self.submitted_at.is_none()
+    }
+}
+
 /// Returns the identity of the team that made submission `number`.
 pub(super) fn gradescope(number: &str, Team { submitters, submitted_at }: Team) -> Identity {
     let name = match &submitters[..] {
