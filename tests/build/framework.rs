@@ -19,7 +19,7 @@ pub fn main() {
     // What is left at the top, such as a crate with an old manifest, is listed as it is now and under its own name.
     if package == "tests" {
         for folder in unlisted.drain(..) {
-            insert(&mut lists, &folder, list(&root, &folder, &[]));
+            insert(&mut lists, &folder, with_settings(&root, &list(&root, &folder, &[]), String::new()));
         }
     }
     let mut all = vec![list(&root, &package, &unlisted)];

@@ -7,8 +7,6 @@
 //! describes the code that was actually compiled, even if cargo misses a change and links an old build of one crate
 //! into a new build of another.
 //!
-//! The list ends with the entry `$settings`, a digest of the compiler's inputs that are not this crate's files.
-//!
 //! Cargo compiles a build script with the same optimizations as its crate, so this script is kept small. The lists are
 //! combined in `framework.rs`.
 
@@ -17,13 +15,10 @@ include!("source_list.rs");
 fn main() {
     if let Some((root, package)) = locate() {
         let list = list(&root, &package, &[]);
-        let mut settings = flags_and_dependencies();
-        for (_, file) in list.split('\t').skip(1).filter_map(|entry| entry.split_once(' ')) {
-            let source = fs::read_to_string(root.join(file)).unwrap_or_default();
-            settings += &variables_in(&source);
+        println!("cargo::metadata=SOURCES={}", with_settings(&root, &list, flags_and_dependencies()));
+        for (file, source) in sources_in(&root, &list) {
             warn_of_instrument(&root, file, &source);
         }
-        println!("cargo::metadata=SOURCES={list}\t{:016x} $settings", digest(settings.as_bytes()));
     }
 }
 
@@ -37,19 +32,6 @@ fn flags_and_dependencies() -> String {
     }
     for (_, list) in received_lists() {
         text.extend(list.split_once('\t').map(|(_time, files)| files));
-    }
-    text
-}
-
-/// Describes the variables that `source` reads with `env!` or `option_env!`. Cargo's own variables are left out, because
-/// they are paths or come from the manifest.
-fn variables_in(source: &str) -> String {
-    let mut text = String::new();
-    for name in literals_after(source, "env!") {
-        if !name.starts_with("CARGO") && !["OUT_DIR", "RAFTLAB_WORKSPACE"].contains(&name) {
-            println!("cargo::rerun-if-env-changed={name}");
-            text += &format!(" {name}={:?}", std::env::var_os(name));
-        }
     }
     text
 }

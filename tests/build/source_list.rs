@@ -61,6 +61,37 @@ fn list(root: &Path, package: &str, further: &[String]) -> String {
     list
 }
 
+/// Adds the entry `$settings` to the `list` of a student's crate. It is a digest of the compiler's inputs that are not the
+/// crate's files: those that `settings` describes, and environment variables.
+fn with_settings(root: &Path, list: &str, mut settings: String) -> String {
+    for (_, source) in sources_in(root, list) {
+        settings += &variables_in(&source);
+    }
+    format!("{list}\t{:016x} $settings", digest(settings.as_bytes()))
+}
+
+/// Returns the path and the text of each file in `list`.
+fn sources_in<'a>(root: &Path, list: &'a str) -> Vec<(&'a str, String)> {
+    let mut sources = Vec::new();
+    for (_, file) in list.split('\t').skip(1).filter_map(|entry| entry.split_once(' ')) {
+        sources.push((file, fs::read_to_string(root.join(file)).unwrap_or_default()));
+    }
+    sources
+}
+
+/// Describes the variables that `source` reads with `env!` or `option_env!`. Cargo's own variables are left out, because
+/// they are paths or come from the manifest.
+fn variables_in(source: &str) -> String {
+    let mut text = String::new();
+    for name in literals_after(source, "env!") {
+        if !name.starts_with("CARGO_") && !["CARGO", "OUT_DIR", "RAFTLAB_WORKSPACE"].contains(&name) {
+            println!("cargo::rerun-if-env-changed={name}");
+            text += &format!(" {name}={:?}", std::env::var_os(name));
+        }
+    }
+    text
+}
+
 /// Reads a crate's sources below `folder` into `files`: all `.rs` files, and any other file whose name they mention, as
 /// in `include_str!`. Skips hidden files such as those of editors, and `src/bin`, which is not part of the library.
 fn read_below(root: &Path, folder: &str, files: &mut SortedMap<Vec<u8>>) {

@@ -441,7 +441,7 @@ fn a_seed_has_one_report_alone_in_a_sweep_and_replayed() {
             let (before, after) = report.split_once("wall time ").expect("it has the times");
             before.to_owned() + after.split_once(' ').expect("more notes follow").1
         });
-    assert!(alone.contains("= page: target/lab/across_call_locks-seed-1.html"), "{alone}");
+    assert!(alone.contains("= page: target/lab/across_call_locks-seed-1-strict.html"), "{alone}");
     assert_eq!([in_sweep, replayed], [alone.as_str(); 2]);
 }
 

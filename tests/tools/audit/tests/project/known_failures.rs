@@ -99,6 +99,23 @@ fn a_failing_saved_run_reopens_its_part_until_it_is_deleted() {
     assert_eq!(state(&lab), "Done");
 }
 
+/// Moving the folder of a part's failures has the same effect as an edit.
+#[test]
+fn a_rare_seed_is_repeated_after_several_edits_and_is_then_known_for_the_present_sources() {
+    let lab = finished();
+    let versions = lab.folder.join("target/lab/failures-1/2a");
+    let mut present = None;
+    for (seed, version) in [("100", "older"), ("0", "newer")] {
+        lab.with("PANICKING_SEED", seed).run(&format!("run rare_2a --seed {seed}")).exits(13);
+        let folder = present.get_or_insert_with(|| versions.read_dir().unwrap().next().unwrap().unwrap().path());
+        fs::rename(folder, versions.join(version)).unwrap();
+    }
+    fs::remove_file(lab.folder.join("target/lab/progress.json")).unwrap();
+    assert_reopened(&lab, PANIC);
+    fs::remove_dir_all(versions.join("older")).unwrap();
+    assert_reopened(&lab, PANIC);
+}
+
 #[test]
 fn a_failure_that_does_not_repeat_with_the_same_sources_is_still_reported() {
     let lab = finished();

@@ -121,7 +121,7 @@ fn the_commands_of_a_report_work_after_the_file_has_changed() {
     let report = report.prints(&[
         "does not expect the added statements, so even a correct",
         "Raft may fail",
-        "again: cargo lab run target/lab/its.scenario-0.run",
+        "-its.scenario-0.run",
     ]);
     let play_all = |report: &Finished| {
         let commands = Vec::from_iter(report.stdout.lines().filter_map(|line| Some(&line[line.find("cargo lab ")?..])));
@@ -144,7 +144,8 @@ fn the_commands_of_a_report_work_after_the_file_has_changed() {
 
     lab.write("my files/it's.scenario", QUIET);
     lab.run("run --failed").exits(0).warns(&["this does not prove a fix"]);
-    let saved = "target/lab/its.scenario-0.run";
+    let (_, again) = report.stdout.split_once("again: cargo lab run ").expect("the report has that line");
+    let saved = again.lines().next().unwrap_or_default();
     play_all(&lab.run(&format!("run {saved} --verbose")).exits(16).prints(&["target/lab/copy-"]));
     lab.run("replay whole.ndjson").exits(16);
     lab.run(&format!("scenario {saved}")).exits(0).prints(&["seed 0\n", "whenever a server sends RequestVote: drop\n"]);
@@ -220,10 +221,11 @@ fn a_run_fails_if_the_time_limit_keeps_it_from_an_expectation() {
     for (text, line) in [
         (format!("{late}cut to A\nexpect a leader\n"), 5),
         (format!("when a server accepts a command: expect a leader\n{late}give A a command\n"), 1),
+        (format!("whenever a server becomes leader: expect a leader\n{late}isolate A\n"), 1),
         ("wait 30s\nwait 24990ms\ndepose the leader, expect a leader\n".to_owned(), 3),
     ] {
         lab.write("long.scenario", text);
-        let message = format!("the `expect` on line {line} was not checked");
+        let message = format!("the `expect` on line {line} is still pending");
         lab.run("run long.scenario --seed 0").exits(17).prints(&["error[scenario-too-long]", &message]);
     }
     lab.write("long.scenario", format!("expect a leader\n{late}cut to A\n"));
@@ -236,13 +238,15 @@ fn the_reports_of_two_runs_of_one_test_have_their_own_pages_and_files() {
     let lab = lab();
     lab.write("my.scenario", FAILING);
     let mut paths = Vec::new();
-    for arguments in ["--seed 1", "--seed 2", "--seed 2 --strict", "--seed 2 --no-shrink"] {
-        let report = lab.run(&format!("run my.scenario {arguments}")).stdout;
+    lab.write("other/my.scenario", FAILING);
+    let flags = ["--seed 1", "--seed 2", "--seed 2 --strict", "--seed 2 --no-shrink"];
+    for (folder, flags) in flags.map(|flags| ("", flags)).into_iter().chain([("other/", "--seed 1")]) {
+        let report = lab.run(&format!("run {folder}my.scenario {flags}")).stdout;
         let named = report.lines().filter(|line| line.contains("= page: ") || line.contains("= again: "));
         for path in named.flat_map(str::split_whitespace).filter(|word| word.starts_with("target/")) {
             assert!(!paths.contains(&path.to_owned()), "{path} belongs to an earlier report:\n{report}");
             paths.push(path.to_owned());
         }
     }
-    assert_eq!(paths.len(), 7, "{paths:?}");
+    assert_eq!(paths.len(), 9, "{paths:?}");
 }

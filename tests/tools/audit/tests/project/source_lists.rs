@@ -22,7 +22,7 @@ const FILES: [(&str, &str); 13] = [
     ("limit.in", "7"),
     ("raft/README.md", "The handout."),
     ("kvraft/src/lib.rs", ""),
-    ("helper/src/lib.rs", ""),
+    ("helper/src/lib.rs", r#"pub const IS_FAST: bool = option_env!("HELPER_MODE").is_some();"#),
     ("helper/Cargo.toml", "[package]\nname = 'helper'\nedition = '2024'\n[dependencies]\nshared.workspace = true"),
     ("shared/src/lib.rs", ""),
     ("shared/Cargo.toml", "[package]\nname = 'shared'\nedition = '2024'"),
@@ -86,6 +86,9 @@ fn a_list_follows_paths_includes_dependency_tables_variables_and_flags() {
         }
         before = after;
     }
+
+    let after = entries(folder, &[("HELPER_MODE", "fast")]);
+    assert_ne!(of_package(&after, "helper"), of_package(&before, "helper"));
 
     let elsewhere = tempfile::tempdir().unwrap();
     create_workspace(elsewhere.path());

@@ -84,7 +84,7 @@ impl ReportCommand {
         }
         let missing = plan.without(&results.runs).len();
         if missing > 0 {
-            gaps.push(format!("{missing} planned runs are missing; the sweep was interrupted or is still running"));
+            gaps.push(format!("{missing} planned runs are missing; they were skipped, or the sweep has not finished"));
         }
         gaps.iter().for_each(|gap| eprintln!("note: {gap}"));
         let file = first.map(|(_, file)| file).unwrap_or_default();

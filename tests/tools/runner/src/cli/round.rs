@@ -31,7 +31,9 @@ use super::{USAGE, print, processors, workspace};
 use crate::debug::latest_failure;
 use crate::report::{self, Style};
 use crate::run::paths::lab_folder;
-use crate::run::{FailFast, Job, Jobs, Pool, Report, Run, Saved, SeedRange, Setting, TestCase, sources, strictness};
+use crate::run::{
+    FailFast, Job, Jobs, Pool, Report, Run, Saved, SeedRange, Setting, TestCase, known_failures, sources, strictness,
+};
 
 /// The number of seeds for each handout step at `Depth::Sample`. Each graded test gets one seed at that depth.
 const SAMPLED_STEP_SEEDS: u64 = 2;
@@ -247,6 +249,7 @@ impl Tests<'_> {
         if let Some(fault) = fault.or(unknown) {
             exit_without_verdict(&fault);
         }
+        last.iter().for_each(known_failures::add);
         match last {
             None => Ok(tally.grade(self.registry)),
             Some(failing) if skipping::covering(&list, &failing.run).is_some() => {
@@ -342,7 +345,7 @@ impl Examiner for Tests<'_> {
         notes.extend(self.step_warning.as_ref().and_then(|warning| warning.note(&notes)));
         let is_stored = std::mem::take(&mut self.earlier_failures.has_stored_failure);
         if is_stored {
-            notes.push(earlier_failures::NOTE.to_owned());
+            notes.push(earlier_failures::stored_note());
         }
         let warnings = report::std_use_warnings(Style::default());
         if !warnings.is_empty() {

@@ -7,7 +7,7 @@
 //! Like the guide's own memory, the files are a cache: one that cannot be written or read is skipped.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -28,6 +28,10 @@ use super::{sources, submission};
 
 /// The name of the folder. The number is the version of the format.
 const FOLDER: &str = "failures-1";
+/// The start of the name of a file whose failure needs only a test and a seed, other than the first.
+const RARE_SEED: &str = "seed-";
+/// How many of those seeds are repeated after an edit.
+const EARLIER_SEEDS_MAX: usize = 8;
 /// How many versions of a part's sources keep their failures.
 const VERSIONS_KEPT: usize = 20;
 
@@ -57,7 +61,8 @@ pub(crate) fn add(report: &Report) {
     let Some(finding) = run.finding().filter(|finding| shows_bug(run.job.case, finding)) else { return };
     // Skipping a violation does not skip the failure that follows it, so such runs are kept apart.
     let later = run.continuation.as_ref().and_then(|continuation| continuation.code.as_deref());
-    store(run.job.case, &format!("{}{}", finding.definition(), later.unwrap_or_default()), || Entry {
+    let codes = format!("{}{}", finding.definition(), later.unwrap_or_default());
+    store(run.job, report.saved.is_some(), &codes, || Entry {
         test: run.job.case.stored(),
         seed: run.job.seed,
         saved: report.saved.clone(),
@@ -67,7 +72,7 @@ pub(crate) fn add(report: &Report) {
 
 /// Remembers that the seed of `job` has failed with the finding `code`.
 pub(crate) fn add_seed(job: Job, code: &str) {
-    store(job.case, code, || Entry { test: job.case.stored(), seed: job.seed, saved: None, run: None });
+    store(job, false, code, || Entry { test: job.case.stored(), seed: job.seed, saved: None, run: None });
 }
 
 /// True unless a correct program can fail `case` with `finding`, or the run might have passed.
@@ -84,10 +89,15 @@ fn shows_bug(case: TestCase, finding: &Finding) -> bool {
     has_result && is_fair && finding.class() != Class::Warning
 }
 
-fn store(case: TestCase, code: &str, entry: impl FnOnce() -> Entry) {
-    let Some(folder) = folder_of(case.test.part.name) else { return };
-    let path = folder.join(format!("{:016x}.json", digest_of(format!("{} {code}", case.stored()).as_bytes())));
-    if path.exists() {
+/// Stores the first failure of this kind that this process sees. It replaces that of an earlier command, which may have
+/// had other inputs than the build scripts list.
+fn store(job: Job, has_file: bool, codes: &str, entry: impl FnOnce() -> Entry) {
+    static STORED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+    let Some(folder) = folder_of(job.case.test.part.name) else { return };
+    let kind = digest_of(format!("{} {codes} {has_file}", job.case.stored()).as_bytes());
+    let prefix = if job.seed > 0 && job.case.file.is_none() && !has_file { RARE_SEED } else { "" };
+    let path = folder.join(format!("{prefix}{kind:016x}.json"));
+    if !STORED.lock().insert(path.clone()) {
         return;
     }
     if !folder.exists() {
@@ -96,37 +106,38 @@ fn store(case: TestCase, code: &str, entry: impl FnOnce() -> Entry) {
     let _ = output_file::replace(&path, |to| Ok(serde_json::to_writer(to, &entry())?));
 }
 
-/// Returns the names of the files for the present sources of `part`. They change whenever a failure is added.
-pub(crate) fn names(part: &str) -> Vec<String> {
-    let paths = folder_of(part).map_or(Vec::new(), |folder| files_in(&folder));
-    paths.iter().filter_map(|path| Some(path.file_name()?.display().to_string())).collect()
+/// Returns the stored text of the failures of the present sources of `part`.
+pub(crate) fn text_of(part: &str) -> String {
+    folder_of(part).iter().flat_map(|folder| files_in(folder)).flat_map(fs::read_to_string).collect()
 }
 
-/// Returns the failures of the present sources of `part`. The failing seeds of the previous version follow, because an
-/// edit often leaves a bug in place.
+/// Returns the failures of the present sources of `part`. The latest rare seeds of other versions follow, because an edit
+/// often leaves a bug in place.
 pub(crate) fn of_part(part: &str, registry: &Registry, strictness: Strictness) -> Vec<KnownFailure> {
     let Some(folder) = folder_of(part) else { return Vec::new() };
-    let mut failures = read(&folder, registry, strictness);
+    let mut failures = Vec::from_iter(files_in(&folder).iter().filter_map(|path| read(path, registry, strictness)));
     if sources::has_unlisted_inputs() {
         failures.iter_mut().for_each(|failure| failure.run = None);
     }
-    if let Some(previous) = other_versions(&folder).first() {
-        let mut seeds = read(previous, registry, strictness);
-        seeds.retain(|failure| failure.saved.is_none() && failure.job.case.file.is_none());
-        failures.extend(seeds.into_iter().map(|failure| KnownFailure { run: None, ..failure }));
-    }
+
+    let mut seen = BTreeSet::from_iter(failures.iter().map(|failure| failure.job.to_string()));
+    let is_rare = |path: &PathBuf| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(RARE_SEED));
+    let earlier = other_versions(&folder).into_iter().flat_map(|other| files_in(&other)).filter(is_rare);
+    let earlier = earlier.filter_map(|path| read(&path, registry, strictness));
+    let new = earlier.filter(|failure| seen.insert(failure.job.to_string())).take(EARLIER_SEEDS_MAX);
+    failures.extend(new.map(|failure| KnownFailure { run: None, ..failure }));
     failures
 }
 
-fn read(folder: &Path, registry: &Registry, strictness: Strictness) -> Vec<KnownFailure> {
-    let mut failures = Vec::new();
-    for bytes in files_in(folder).iter().flat_map(fs::read) {
-        let Ok(Entry { test, seed, saved, run }) = serde_json::from_slice(&bytes) else { continue };
-        let Ok(case) = TestCase::of_stored(registry, &test) else { continue };
-        let job = Job { case, seed, strictness };
-        failures.push(KnownFailure { job, saved, run: run.map(|run| run.with_job(job)) });
-    }
-    failures
+fn read(path: &Path, registry: &Registry, strictness: Strictness) -> Option<KnownFailure> {
+    let Entry { test, seed, saved, run } = serde_json::from_slice(&fs::read(path).ok()?).ok()?;
+    let job = Job { case: TestCase::of_stored(registry, &test).ok()?, seed, strictness };
+    Some(KnownFailure { job, saved, run: run.map(|run| run.with_job(job)) })
+}
+
+/// Returns the path of the folder with all failures, as messages show it.
+pub(crate) fn folder() -> PathBuf {
+    lab_folder().join(FOLDER)
 }
 
 /// Returns the folder for the present sources of `part`, or `None` outside a workspace and during grading.
@@ -135,7 +146,7 @@ fn folder_of(part: &str) -> Option<PathBuf> {
     let find = || {
         let root = workspace_around(&std::env::current_dir().ok()?).filter(|_| !submission::is_graded())?;
         let sources = sources::digest_of_listed(suites::course(), part);
-        Some(root.join(lab_folder()).join(FOLDER).join(part).join(format!("{sources:016x}")))
+        Some(root.join(folder()).join(part).join(format!("{sources:016x}")))
     };
     FOLDERS.lock().entry(part.to_owned()).or_insert_with(find).clone()
 }

@@ -27,14 +27,15 @@ pub(crate) fn page_of(name: &str) -> String {
     format!("{}.html", stem(name))
 }
 
-/// Returns the name of the page that shows this seed or this saved run. No other run has that name, so that a report's
-/// link stays true while other commands run.
+/// Returns the name of the page that shows this seed or this saved run, so that a report's link stays true while
+/// commands report other runs.
 pub(crate) fn page_name_of_run(job: Job, saved: Option<&Saved>) -> String {
     let suffix = strictness::suffix(job.strictness);
     let Some(path) = saved.map(|saved| Path::new(&saved.path)) else { return format!("{job}{suffix}") };
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let is_own = !path.starts_with(DEFAULT_FOLDER) && !path.starts_with(lab_folder());
-    format!("{}{}{suffix}", if is_own { "run-" } else { "" }, stem.trim_end_matches(&suffix))
+    let name = format!("{}{}{suffix}", if is_own { "run-" } else { "" }, stem.trim_end_matches(&suffix));
+    path.with_file_name(name).to_string_lossy().into_owned()
 }
 
 /// Returns the path of the `.run` file in which the shrunk run of `job` is saved. `suffix` is added to the file's name
@@ -53,10 +54,16 @@ pub(crate) fn scenario_of(name: &str) -> String {
     format!("{}.scenario", stem(name))
 }
 
-/// Returns a path without an extension for the files of a test case. A scenario file's folder is left out.
+/// Returns a path without an extension for the files of a test case. If the case is a student's file in some folder, a
+/// hash of that folder keeps it apart from files with the same name.
 fn stem(case: &str) -> String {
-    let name = case.rsplit(std::path::is_separator).next().unwrap_or(case).replace(" --", "-").replace(' ', "-");
-    let name = name.replace(|char: char| !char.is_alphanumeric() && !"-_.".contains(char), "");
+    let (folder, name) = case.rsplit_once(std::path::is_separator).unwrap_or(("", case));
+    let name = name.replace(" --", "-").replace(' ', "-");
+    let mut name = name.replace(|char: char| !char.is_alphanumeric() && !"-_.".contains(char), "");
+    let is_ours = Path::new(folder).starts_with(lab_folder()) || Path::new(folder).iter().any(|name| name == "target");
+    if !folder.is_empty() && !is_ours {
+        name = format!("{:04x}-{name}", crc32fast::hash(folder.as_bytes()) as u16);
+    }
     // Use forward slashes, which Windows also accepts and which no shell treats as escapes.
     format!("{}/{name}", lab_folder().to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/"))
 }

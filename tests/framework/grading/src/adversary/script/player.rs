@@ -102,10 +102,10 @@ impl<'a> Player<'a> {
             let Some(expect) = step.actions().iter().rposition(|action| *action == Action::ExpectLeader) else {
                 continue;
             };
-            if (own, expect) >= (position, action) || self.injector.with_script(|state| state.missed.contains(&own)) {
+            if (own, expect) >= (position, action) || self.injector.with_script(|state| state.armed.contains(&own)) {
                 let limit = LAST_SCENARIO.as_secs();
                 let message =
-                    format!("the `expect` on line {line} was not checked, because no statement starts after {limit} s");
+                    format!("the `expect` on line {line} is still pending, but no statement starts after {limit} s");
                 self.lab.end(Finding::quoting(Code::ScenarioTooLong, message));
             }
         }

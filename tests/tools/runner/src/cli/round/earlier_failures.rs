@@ -13,10 +13,6 @@ use crate::cli::skipping;
 use crate::run::known_failures::{self, KnownFailure};
 use crate::run::{Job, Report, Saved, VariationBudget};
 
-/// The note for a failure that is reported as an earlier command stored it.
-pub(super) const NOTE: &str =
-    "An earlier command saw this failure with the same code. It keeps the part open until you change that code.";
-
 pub(super) struct EarlierFailures {
     /// The runs that the student has saved, which `cargo lab run` replays too.
     saved: Vec<(Job, Saved)>,
@@ -34,7 +30,7 @@ impl EarlierFailures {
 
     /// Returns a hash that changes if `part` gets another saved run or known failure. It is empty if there are none.
     pub(super) fn digest(&self, part: &str) -> String {
-        let mut text = known_failures::names(part).concat();
+        let mut text = known_failures::text_of(part);
         text.extend(self.saved_in(part).map(|(_, saved)| saved.file.to_string()));
         if text.is_empty() { text } else { format!("{:016x}", digest_of(text.as_bytes())) }
     }
@@ -42,6 +38,15 @@ impl EarlierFailures {
     fn saved_in(&self, part: &str) -> impl Iterator<Item = &(Job, Saved)> {
         self.saved.iter().filter(move |(job, _)| job.case.test.part.name == part && is_available(*job))
     }
+}
+
+/// Returns the note for a failure that is reported as an earlier command stored it.
+pub(super) fn stored_note() -> String {
+    format!(
+        "An earlier command saw this failure with the same code. If it had another cause, such as an environment \
+         variable, delete {}.",
+        known_failures::folder().display()
+    )
 }
 
 /// True unless the test needs another part that the student has not begun.
