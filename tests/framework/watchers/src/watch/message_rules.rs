@@ -27,7 +27,7 @@ use testbed::check::{Code, Finding};
 pub(super) struct Senders;
 
 impl Watcher for Senders {
-    fn reads_view(&self, _event: &MessageEvent<'_>) -> bool {
+    fn reads_view(&self) -> bool {
         true
     }
 
@@ -47,7 +47,7 @@ impl Watcher for Senders {
 pub(super) struct Replies;
 
 impl Watcher for Replies {
-    fn reads_view(&self, _event: &MessageEvent<'_>) -> bool {
+    fn reads_view(&self) -> bool {
         true
     }
 

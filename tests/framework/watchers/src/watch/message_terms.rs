@@ -138,7 +138,7 @@ fn late(model: &ClusterModel) -> Duration {
 }
 
 impl Watcher for Terms {
-    fn reads_view(&self, _event: &MessageEvent<'_>) -> bool {
+    fn reads_view(&self) -> bool {
         true
     }
 

@@ -263,9 +263,8 @@ pub(super) fn is_excused(model: &ClusterModel, event: &MessageEvent<'_>, promise
         Promise::Entry(_) if server.is_stale && server.open.iter().any(is_of_later_leader) => true,
         // If the log never contained the entry, `message_rules.rs` reports that instead.
         Promise::Entry(id) => open.had_last.is_none_or(|view| view <= server.disk.view && !server.log.contains(id)),
-        // A server may ignore a snapshot whose entries it has already committed. If it has not installed the snapshot,
-        // a crash loses nothing, and `match_index.rs` checks that the leader does not count it.
-        Promise::Snapshot(_) => open.was_committed || open.had_last.is_none(),
+        // A server may ignore a snapshot whose entries it has already committed.
+        Promise::Snapshot(_) => open.was_committed,
         Promise::Term(_) | Promise::Vote(..) => false,
     }
 }

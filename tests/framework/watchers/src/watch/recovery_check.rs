@@ -23,14 +23,14 @@ use labsim::node::Node;
 use labsim::rand::Stream;
 use labsim::{Config, Failure, FailureKind, simulate};
 use parking_lot::Mutex;
-use raft_interface::{ServerId, Settings, Term};
+use raft_interface::{EntryId, ServerId, Settings, Term, View};
 
 use super::persist_before_send::{is_asked_to_store, is_excused, lacks, saved_late, would_know};
 use super::server_map::ServerMap;
 use super::startup_views::StartupViews;
 use super::view_repair;
 use super::watcher::Watcher;
-use super::{ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Server};
+use super::{AboutEntry, ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Server, ViewDiff};
 use crate::student::{Start, student};
 use testbed::check::{Code, Finding};
 
@@ -83,6 +83,9 @@ pub(crate) struct RecoveryCheck {
     /// again until the disk changes.
     asked: ServerMap<Vec<Promise>>,
     restored: RestoredFields,
+    /// For each server whose critical section has not ended, a snapshot that it has acknowledged without saving it, and
+    /// the finding about that. Only its next view shows whether it has installed the snapshot.
+    unsaved_snapshots: ServerMap<(EntryId, Finding)>,
     /// For each server without views, the highest term in its messages. If it learned that term from another server and
     /// has not synced since, the second field is the version of its disk at that time.
     latest_terms: ServerMap<(Term, Option<u64>)>,
@@ -126,11 +129,6 @@ impl Watcher for RecoveryCheck {
         self.is_thorough = true;
     }
 
-    /// A reply to an InstallSnapshot promises the snapshot only if the view shows that the server has installed it.
-    fn reads_view(&self, event: &MessageEvent<'_>) -> bool {
-        matches!(event.payload, RaftMessage::Installed(_))
-    }
-
     #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let is_suspect = model.lacks_views() && self.has_unsynced_term(model, event);
@@ -165,10 +163,30 @@ impl Watcher for RecoveryCheck {
                 let mut finding =
                     would_know(event, promise, &lacks, "checked by starting a server from a copy of its disk");
                 finding.rests_on_copy = true;
-                return Err(self.with_origin(finding, model, server, promise));
+                let finding = self.with_origin(finding, model, server, promise);
+                let Promise::Snapshot(last) = promise else { return Err(finding) };
+                if !model.server(server).is_stale {
+                    return Err(unless_not_installed(model, server, last, finding));
+                }
+                self.unsaved_snapshots.insert(server, (last, finding.located()));
             }
         }
         Ok(())
+    }
+
+    fn begins(&mut self, _model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Finding> {
+        self.unsaved_snapshots.remove(view.server).map_or(Ok(()), |(_, finding)| Err(finding))
+    }
+
+    #[inline]
+    fn repeats(&mut self, model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Finding> {
+        let Some((last, finding)) = self.unsaved_snapshots.remove(view.server) else { return Ok(()) };
+        Err(unless_not_installed(model, view.server, last, finding))
+    }
+
+    #[inline]
+    fn observe(&mut self, model: &ClusterModel, _: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+        self.repeats(model, view, moment)
     }
 
     /// At sampled syncs, checks that the entries that a restart would recover match the server's current log.
@@ -189,6 +207,18 @@ impl Watcher for RecoveryCheck {
         }
         Ok(())
     }
+}
+
+/// Returns `unsaved`, the finding that a crash would lose the acknowledged snapshot up to `last`, unless the server's view
+/// lacks that snapshot even without a crash.
+fn unless_not_installed(model: &ClusterModel, server: ServerId, last: EntryId, unsaved: Finding) -> Finding {
+    let log = &model.server(server).log;
+    if log.contains(last) || last.index <= log.base.index {
+        return unsaved;
+    }
+    let mut finding = Finding::of(Code::SnapshotOnlyAcknowledged, server, unsaved.at).due_entry(last);
+    (finding.peer, finding.term) = (unsaved.peer, unsaved.term);
+    finding.actual(log.base.index).evidence([unsaved.at])
 }
 
 impl RecoveryCheck {

@@ -129,7 +129,7 @@ impl Rejects {
 }
 
 impl Watcher for Rejections {
-    fn reads_view(&self, _event: &MessageEvent<'_>) -> bool {
+    fn reads_view(&self) -> bool {
         true
     }
 

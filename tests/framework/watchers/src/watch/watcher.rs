@@ -68,9 +68,9 @@ pub(crate) trait Watcher: Debug + Send {
         Ok(())
     }
 
-    /// Returns true if [`hear`](Self::hear) compares this outgoing message with its sender's view. If so, the call
-    /// to `hear` is deferred until that view is up to date, which may be after the message has arrived.
-    fn reads_view(&self, _event: &MessageEvent<'_>) -> bool {
+    /// Returns true if [`hear`](Self::hear) compares an outgoing message with its sender's view. If so, the call to
+    /// `hear` is deferred until that view is up to date, which may be after the message has arrived.
+    fn reads_view(&self) -> bool {
         false
     }
 

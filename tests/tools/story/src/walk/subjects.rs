@@ -122,6 +122,7 @@ fn of_code(code: Code) -> &'static [Subject] {
         // A service has received the wrong message.
         AppliedPastCommit | AppliedWithOtherTerm => &[Entry, Indexes],
         ApplyOutOfOrder | SnapshotBehindService | SnapshotRepeated => &[Deliveries],
+        SnapshotOnlyAcknowledged => &[Snapshots, Input, Output],
         SnapshotNotDelivered => &[Snapshots, Restart, Deliveries],
         SnapshotDiffers | SnapshotHasOtherTerm | SnapshotNotAskedFor | SnapshotIgnored => &[Snapshots],
 

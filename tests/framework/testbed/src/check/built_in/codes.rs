@@ -573,6 +573,9 @@ codes! {
     EntryOfLaterTerm = "entry-of-later-term", Some(Rule::EntryIdentity), Safety, Safety,
         "{node}'s {subject} to {peer}[ at {at}] named entry {index} of term {actual}|, but |the request's own term was \
          only {term}";
+    SnapshotOnlyAcknowledged = "snapshot-only-acknowledged", Some(Rule::InstallSnapshot7), Safety, Safety,
+        "{node} told {peer} that it had the snapshot up to entry {index} of term {expected}[ at {at}]|, but |its log \
+         lacks that entry, and still has its `base` at index {actual}";
     EntriesRenumbered = "entries-renumbered", Some(Rule::EntryIdentity), Safety, Safety,
         "{node} moved its log's `base` to index {index}[ at {at}]|, but |it discarded too few entries, so entry \
          {expected} became entry {actual}";

@@ -58,6 +58,7 @@ impl Code {
             | VoteForShorterLog
             | SuffixDropped
             | SuffixKept
+            | SnapshotOnlyAcknowledged
             | LastEntryOverstated
             | LastEntryUnderstated
             | EntryNotOfLeader

@@ -92,7 +92,7 @@ impl Watchers {
             }
             DeferredEvent::Sent(sent) => {
                 let event = &sent.event();
-                ask!(self, |watcher, model| match watcher.reads_view(event) {
+                ask!(self, |watcher, model| match watcher.reads_view() {
                     true => watcher.hear(model, event).map_err(|finding| sent.locate(finding)),
                     false => Ok(()),
                 });
@@ -136,7 +136,7 @@ impl Watchers {
         {
             self.model.deferred_commit = commit_index;
         }
-        ask!(self, |watcher, model| match is_stale && watcher.reads_view(event) {
+        ask!(self, |watcher, model| match is_stale && watcher.reads_view() {
             true => Ok(()),
             false => watcher.hear(model, event).map_err(|finding| locate(earlier, finding)),
         });

@@ -76,10 +76,21 @@ fn a_request_with_the_wrong_command_is_not_said_to_be_missing() {
 #[test]
 #[ignore = "builds the workspace with bugs"]
 fn a_snapshot_that_was_never_installed_is_not_said_to_be_lost_in_a_crash() {
-    for bug in ["install-keeps-base", "install-keeps-base-and-replies-early"] {
-        Report::of(bug, "snapshot_install_2d --seed 0 --no-shrink")
-            .omits("after a crash")
-            .omits("Raft::new")
-            .says("S0 has received the snapshot up to that entry, but its `View` has `base` at index 0");
-    }
+    let run = "snapshot_install_2d --seed 0 --no-shrink";
+    Report::of("install-keeps-base", run)
+        .omits("after a crash")
+        .says("S0 has received the snapshot up to that entry, but its `View` has `base` at index 0");
+    Report::of("install-keeps-base-and-replies-early", run)
+        .says("error[snapshot-only-acknowledged]")
+        .says("its log lacks that entry, and still has its `base` at index 0")
+        .omits("after a crash")
+        .omits("Raft::new");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_snapshot_that_is_saved_after_its_reply_in_the_same_critical_section_is_not_saved() {
+    Report::of("install-replies-before-save", "snapshot_install_2d --seed 0 --no-shrink")
+        .says("error[snapshot-not-saved]")
+        .says("after a crash");
 }

@@ -9,6 +9,7 @@ fn a_wrong_reply_to_a_retry_is_traced_to_the_restore_since_its_first_attempt() {
     Report::of_long_run("read-result-not-saved", "adversary_3b --seed 0 --no-shrink --search-steps 0")
         .says("although client 0's Put(")
         .says("which appends it as entry 205 of term 3")
+        .says("S3 restarts")
         .says("covers entry 205, the call's first entry")
         .marks_in("apply", ".lock()")
         .omits("\"3.2,\"");
