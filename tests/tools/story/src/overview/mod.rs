@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `needed_faults.rs` | The crashes, restarts, snapshots and lost replies that a failure depends on |
 //! | `needed_stalls.rs` | The stalls and pauses that a failure depends on |
-//! | `restarts.rs` | The restart between a crash and the server's next line in a story |
+//! | `restarts.rs` | The restart between two lines of one server in a story |
 //! | `fault_summary.rs` | Summaries of machine and network faults |
 //! | `server_table.rs` | The table of server states |
 //! | `highlights.rs` | Notable events in a passing run |

@@ -9,7 +9,7 @@ use raft_interface::Index;
 use super::{Hop, Walk, Weight, back};
 use crate::Origin;
 use crate::events::Action::{Decode, Encode};
-use crate::events::What::{Flow, Invoke, Restart};
+use crate::events::What::{Flow, Invoke};
 use crate::events::{Event, Key};
 
 /// A service state that does not reflect the committed entry `effect`. Each entry is identified by the `deliver` event
@@ -187,9 +187,6 @@ impl<'a> Walk<'a> {
     }
 
     pub(super) fn show_restore(&mut self, restore: Event<'a>) -> Option<()> {
-        // If the snapshot is the first that the service receives after a restart, the failure needs that restart.
-        let mut before = self.trace.on_node_before(restore).take_while(|event| event.received_index().is_none());
-        self.show(Weight::Evidence, before.find(is!(Restart)));
         let decoding = self.trace.linked(restore, Key::DECODED_IN);
         let verb = if decoding.is_some() { "decodes" } else { "receives" };
         let words = format!("'s service {verb} a snapshot that ends with entry {}", restore.received_index()?);
