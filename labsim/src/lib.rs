@@ -233,7 +233,7 @@ pub use check::saved_run::is_watched;
 pub use check::{Check, check};
 pub use dispatch::{elapsed, is_simulated, seed};
 pub use run::{run_real, simulate};
-pub use sim::exit;
+pub use sim::{exit, on_fatal_failure};
 #[doc(hidden)]
 pub use sim::{line_probes, moments};
 pub use watch::fail;

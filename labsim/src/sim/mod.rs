@@ -66,7 +66,7 @@ pub(crate) use self::core::{Core, OUTSIDE};
 pub(crate) use self::crash::Killed;
 pub(crate) use self::current_simulation::{inside, with};
 pub(crate) use self::object_binding::Owner;
-pub use self::os::exit::exit;
+pub use self::os::exit::{exit, on_fatal_failure};
 pub(crate) use self::preemption::Point;
 pub(crate) use self::recording::event_causes::Causes;
 pub use self::recording::printed_lines::PRINTED;

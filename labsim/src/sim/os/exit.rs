@@ -3,6 +3,7 @@
 //! The code that started the run has a few seconds to report the failure and call [`exit`]. After that, the watchdog
 //! ends the process, because the reporting code may be blocked on a lock that the stopped thread holds.
 
+use std::sync::OnceLock;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::Duration;
 
@@ -22,6 +23,19 @@ static FATAL: Mutex<Option<(String, Duration)>> = Mutex::new(None);
 /// Releases a simulated thread that is waiting inside `process::exit` for its failure to be reported. Sending
 /// `Some(code)` overrides the thread's exit code, and sending `None` keeps it.
 static EXIT_PERMISSION: Mutex<Option<Sender<Option<i32>>>> = Mutex::new(None);
+
+type FatalListener = Box<dyn Fn(&Failure) + Send + Sync>;
+
+static FATAL_LISTENER: OnceLock<FatalListener> = OnceLock::new();
+
+/// Calls `listener` with the failure of each [fatal](crate::Outcome::fatal) run, on the thread that detects it.
+///
+/// The thread that started the run may never get to report that failure. If the run has stopped inside the memory
+/// allocator, for example, any later allocation may block. Only the first call in a process has an effect.
+#[doc(hidden)]
+pub fn on_fatal_failure(listener: impl Fn(&Failure) + Send + Sync + 'static) {
+    FATAL_LISTENER.get_or_init(|| Box::new(listener));
+}
 
 /// Ends the process with the exit code `code`. Unlike `std::process::exit`, it also works after a simulated thread has
 /// called `process::exit`.
@@ -52,6 +66,9 @@ pub(in crate::sim) fn register_exit_call() -> Receiver<Option<i32>> {
 pub(in crate::sim) fn start_countdown(failure: Option<&Failure>) {
     let report = failure.map(ToString::to_string).unwrap_or_default();
     FATAL.lock().get_or_insert((report, END_WITHIN));
+    if let Some((listener, failure)) = FATAL_LISTENER.get().zip(failure) {
+        listener(failure);
+    }
 }
 
 /// Subtracts `time` from the countdown and ends the process if it has expired. Does nothing unless a run was fatal.

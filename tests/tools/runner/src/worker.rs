@@ -12,7 +12,7 @@
 use std::fs::File;
 use std::io::BufRead;
 use std::process::ExitCode;
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use grading::harness::Watching;
@@ -37,12 +37,14 @@ const PRINT_TIMEOUT: Duration = Duration::from_millis(200);
 /// It does not return while the pool's process lives. When that process dies, this process ends too, even during a run.
 pub fn serve(registry: &Registry) -> ExitCode {
     let mut lines = read_requests().into_iter();
-    let (Ok(mut stdout), Some(token)) = (own_stdout(), lines.next()) else { return ExitCode::FAILURE };
-    let mut reply = |reply: &WorkerReply| {
-        if send(&mut stdout, &token, reply).is_err() {
+    let (Ok(stdout), Some(token)) = (own_stdout(), lines.next()) else { return ExitCode::FAILURE };
+    let reply = Arc::new(move |reply: &WorkerReply| {
+        if send(&mut &stdout, &token, reply).is_err() {
             std::process::exit(0); // The pool is gone.
         }
-    };
+    });
+    let early_reply = Arc::clone(&reply);
+    labsim::on_fatal_failure(move |failure| early_reply(&WorkerReply::Fatal(once::plain_outcome(failure))));
     logger::install(); // Do this now, so that a `RUST_LOG` warning is not taken for a run's output.
     let print_check = PrintCheck::start();
     reply(&WorkerReply::Ready);

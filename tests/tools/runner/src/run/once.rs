@@ -351,14 +351,28 @@ fn outcome_of(
     if is_excused(&failure, artifacts) {
         return Outcome::Excused(finding.into());
     }
-    let labsim::Failure { kind, node, thread, at, place, backtrace, stacks, .. } = failure;
-    let caused_by = Some(CausedBy { node, thread, at, place, backtrace });
+    failed(finding, &failure, notes)
+}
+
+/// Returns the outcome of a run as far as its `failure` alone tells it.
+pub(crate) fn plain_outcome(failure: &labsim::Failure) -> Outcome {
+    failed(Finding::from_failure(failure), failure, Vec::new())
+}
+
+fn failed(finding: Finding, failure: &labsim::Failure, notes: Vec<labsim::note::Note>) -> Outcome {
+    let caused_by = CausedBy {
+        node: failure.node.clone(),
+        thread: failure.thread.clone(),
+        at: failure.at,
+        place: failure.place.clone(),
+        backtrace: failure.backtrace.clone(),
+    };
     Outcome::Failed(Box::new(Failure {
         finding,
-        caused_by,
-        depends_on_machine: kind.depends_on_machine(),
+        caused_by: Some(caused_by),
+        depends_on_machine: failure.kind.depends_on_machine(),
         notes,
-        stacks,
+        stacks: failure.stacks.clone(),
     }))
 }
 

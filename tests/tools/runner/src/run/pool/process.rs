@@ -144,6 +144,7 @@ impl Process {
         let mut request = Some(request);
         (self.checked, self.stopwatch) = (Instant::now(), Stopwatch::default());
         let mut is_ready = self.runs_before > 0;
+        let mut fatal = None;
         let (mut report, output, is_fit) = loop {
             if let Some(request) = request.take_if(|_| is_ready) {
                 let _ = self.requests.write_all(request.as_bytes()); // If the process is dead, its pipe will show it.
@@ -154,6 +155,10 @@ impl Process {
                     // If the process was already killed, treat the run as not started, so another process retries it.
                     let begins = matches!(reply, WorkerReply::Begin) && self.killed.is_none();
                     (is_ready, self.began, self.stopwatch) = (true, begins.then(Instant::now), Stopwatch::default());
+                    continue;
+                }
+                Received::Reply(WorkerReply::Fatal(outcome), _) => {
+                    fatal = Some(outcome);
                     continue;
                 }
                 // A run that printed too much fails, even if it has finished before the kill.
@@ -170,7 +175,9 @@ impl Process {
                 let lines = output.first.iter().chain(&output.last).map(|line| format!("\n  | {line}"));
                 return Err(exit_status::describe(status) + &lines.collect::<String>());
             };
-            break (self.dead_run(job, status, &output, began).into(), output, false);
+            let outcome = fatal.filter(|_| self.killed != Some(KillReason::Output));
+            let outcome = outcome.unwrap_or_else(|| self.outcome_of_death(status, &output));
+            break (self.dead_run(job, outcome, began).into(), output, false);
         };
         // A process that prints too much spends its time blocked on the pipe, which should not count as a hang.
         if self.killed != Some(KillReason::Output) {
@@ -182,13 +189,17 @@ impl Process {
         Ok((report, is_fit.then_some(self)))
     }
 
-    /// Builds the result of a run whose worker process died or was killed.
-    fn dead_run(&self, job: Job, status: ExitStatus, output: &Output, began: Instant) -> Run {
+    /// Infers why the worker process has died, or says why it was killed.
+    fn outcome_of_death(&self, status: ExitStatus, output: &Output) -> Outcome {
         let memory_at_oom_kill = (limits::oom_kills() != self.oom_kills).then_some(self.resident_kib);
-        let outcome = match exit_status::machine_fault(status, self.killed, memory_at_oom_kill, &self.setting) {
+        match exit_status::machine_fault(status, self.killed, memory_at_oom_kill, &self.setting) {
             Some(reason) => Outcome::Unknown(reason),
             None => exit_status::finding(status, self.killed, output, &self.setting).into(),
-        };
+        }
+    }
+
+    /// Builds the result of a run whose worker process died or was killed.
+    fn dead_run(&self, job: Job, outcome: Outcome, began: Instant) -> Run {
         let mut run = Run::new(job, outcome);
         run.process = ProcessState::Died { runs_before: self.runs_before };
         (run.stats.wall, run.stats.is_real) = (began.elapsed(), self.setting.mode == Mode::Real);
@@ -310,6 +321,8 @@ fn read_pipe(
             Ok(count) => count,
         };
         decoder.feed(&bytes[..count], |decoded| match decoded {
+            // The run's output belongs to its final reply.
+            Decoded::Reply(reply @ WorkerReply::Fatal(_)) => send(PipeEvent::Reply(reply, Output::default())),
             Decoded::Reply(reply) => send(PipeEvent::Reply(reply, std::mem::take(&mut output))),
             Decoded::Printed(lines) => {
                 let before = output.bytes;

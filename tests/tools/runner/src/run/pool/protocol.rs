@@ -19,7 +19,7 @@ use labsim::shrink::Trial;
 use serde::{Deserialize, Serialize};
 
 use crate::run::statement::{Change, Statement};
-use crate::run::{FailureSignature, Job, Mode, Report, Saved, ScenarioFile, TestCase};
+use crate::run::{FailureSignature, Job, Mode, Outcome, Report, Saved, ScenarioFile, TestCase};
 
 /// The largest size of a frame (one piece of a worker's reply), in bytes. POSIX guarantees that a pipe write of this
 /// size is atomic, so other output cannot land inside a frame.
@@ -121,6 +121,8 @@ pub(crate) enum WorkerReply {
     Ready,
     /// The worker begins the requested run.
     Begin,
+    /// The run has damaged the process. This is its outcome if the worker dies before it can send `Done`.
+    Fatal(Outcome),
     /// The run is over. `exits` is true if the worker is about to exit because the run left it unusable.
     Done { exits: bool, report: Box<Report<()>> },
 }
