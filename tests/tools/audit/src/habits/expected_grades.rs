@@ -88,7 +88,7 @@ impl<'a> Case<'a> {
         };
         let mut cases = vec![whole("plain", Claim::Plain, Vec::new())];
         cases.extend(own().filter(|habit| habit.effect == Effect::Quirk).map(single));
-        cases.push(whole("together", Claim::Together, compatible.clone()));
+        cases.extend((!compatible.is_empty()).then(|| whole("together", Claim::Together, compatible.clone())));
         cases.extend(own().filter(|habit| habit.effect != Effect::Quirk).map(single));
         cases
     }
