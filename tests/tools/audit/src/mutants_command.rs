@@ -5,20 +5,21 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::process::ExitCode;
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 
 use grading::check::Kind;
 use runner::cli::{print, processors, with_own_code, workspace};
 
 use course::catalog::{MeasuredReport, ScratchCopy};
 use course::habits::Program;
-use course::mutants::{Drawn, Grader, Listing, Mutant, MutantList, Verdict};
+use course::mutants::{Diagnosis, Drawn, Generated, Grader, Listing, Mutant, MutantList, Set, Verdict};
 
 /// The solution that mutant numbers refer to if `--solution` is omitted.
 const DEFAULT_SOLUTION: &str = "raft";
 
 /// Run the graded tests on randomly sampled mutants of correct solutions, stopping at each mutant's first failure
 #[derive(Args)]
+#[command(group = ArgGroup::new("drawing").args(["lines", "generate"]))]
 pub(crate) struct Mutants {
     /// The mutants to grade, as numbered in the solution's .mutants file [default: all that compile]
     #[arg(value_name = "NUMBER")]
@@ -41,8 +42,16 @@ pub(crate) struct Mutants {
     /// Instead of grading, check whether `lab why --lines` shows the changed line of this many failing mutants
     #[arg(long, value_name = "COUNT", conflicts_with_all = ["numbers", "survivors", "no_reports", "record"])]
     lines: Option<usize>,
-    /// The seed that draws the mutants for --lines
-    #[arg(long, value_name = "SEED", default_value_t = 0, requires = "lines")]
+    /// Measure the reports and listings of the solution's generated mutants in this set, instead of grading
+    ///
+    /// With --lines, stop after that many failing mutants. Numbers refer to the generated list.
+    #[arg(long, value_name = "SET", conflicts_with_all = ["survivors", "no_reports", "record", "draw"])]
+    set: Option<Set>,
+    /// Write the solution's list of generated mutants, with this many entries
+    #[arg(long, value_name = "COUNT", conflicts_with_all = ["numbers", "survivors", "record", "lines", "set"])]
+    generate: Option<usize>,
+    /// The seed that draws the mutants for --lines or --generate
+    #[arg(long, value_name = "SEED", default_value_t = 0, requires = "drawing")]
     draw: u64,
     /// How many test runs to execute in parallel [default: one per CPU]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
@@ -60,10 +69,14 @@ struct Tally {
 impl Mutants {
     pub(crate) fn execute(self) -> Result<ExitCode, String> {
         let root = workspace()?;
+        if let Some(count) = self.generate {
+            return self.write_generated(&root, count);
+        }
+        if let Some(set) = self.set {
+            return self.measure_generated(&root, set);
+        }
         let lists = self.load_lists(&root)?;
-        with_own_code()?;
-        let workers = self.jobs.map_or_else(processors, usize::from);
-        let grader = Grader::new(ScratchCopy::open(&root)?, self.seeds, workers).with_reports(!self.no_reports);
+        let grader = self.grader(&root)?.with_reports(!self.no_reports);
         if let Some(count) = self.lines {
             return measure_listings(&grader.with_reports(false), &root, Drawn::sample(&lists, count, self.draw));
         }
@@ -83,13 +96,65 @@ impl Mutants {
         Ok(if tally.has_errors { ExitCode::from(Kind::Harness.exit_code()) } else { ExitCode::SUCCESS })
     }
 
+    fn grader(&self, root: &Path) -> Result<Grader, String> {
+        with_own_code()?;
+        let workers = self.jobs.map_or_else(processors, usize::from);
+        Ok(Grader::new(ScratchCopy::open(root)?, self.seeds, workers))
+    }
+
+    fn named_solution(&self) -> Result<&'static Program, String> {
+        Program::named(self.solution.as_deref().unwrap_or(DEFAULT_SOLUTION))
+    }
+
+    fn write_generated(&self, root: &Path, count: usize) -> Result<ExitCode, String> {
+        let solution = self.named_solution()?;
+        let file = Generated::file_of(solution);
+        if root.join(&file).exists() {
+            return Err(format!("{file} exists, and figures may rest on its sets; delete it to draw a new list"));
+        }
+        let list = Generated::draw(root, solution, count, self.draw)?;
+        std::fs::write(root.join(&file), list).map_err(|error| format!("{file}: {error}"))?;
+        print(&format!("Created {file}.\n"));
+        Ok(ExitCode::SUCCESS)
+    }
+
+    /// Prints how well the failures of the generated mutants in `set` are located, and saves what a student would see.
+    fn measure_generated(&self, root: &Path, set: Set) -> Result<ExitCode, String> {
+        let solution = self.named_solution()?;
+        let mut mutants = Generated::load(root, solution)?;
+        mutants.retain(|mutant| mutant.set == set);
+        if let Some(number) = self.numbers.iter().find(|number| mutants.iter().all(|it| it.number != **number)) {
+            return Err(format!("mutant {number} is not in this set; see {}", Generated::file_of(solution)));
+        }
+        mutants.retain(|mutant| self.numbers.is_empty() || self.numbers.contains(&mutant.number));
+
+        let grader = self.grader(root)?.with_reports(false).with_debug_information();
+        let mut diagnoses = Vec::new();
+        for mutant in mutants {
+            if Some(diagnoses.len()) == self.lines {
+                break;
+            }
+            let name = format!("{}-generated-{}", solution.name, mutant.number);
+            print(&format!("{name}  {}\n", mutant.title));
+            match grader.diagnose(root, solution, &mutant.edits)? {
+                Ok(diagnosis) => {
+                    save_listing(root, &name, &diagnosis.text)?;
+                    print(&format!("     {}: {}\n", diagnosis.run, hits(std::slice::from_ref(&diagnosis))));
+                    diagnoses.push(diagnosis);
+                }
+                Err(result) => print(&format!("     {result}\n")),
+            }
+        }
+        print(&format!("of {} failing mutants: {}\n", diagnoses.len(), hits(&diagnoses)));
+        Ok(ExitCode::SUCCESS)
+    }
+
     /// Reads the lists that the arguments select, and checks that the requested mutants exist.
     fn load_lists(&self, root: &Path) -> Result<Vec<MutantList>, String> {
         if self.solution.is_none() && self.numbers.is_empty() {
             return MutantList::load_all(root);
         }
-        let name = self.solution.as_deref().unwrap_or(DEFAULT_SOLUTION);
-        let list = MutantList::load(root, Program::named(name)?)?;
+        let list = MutantList::load(root, self.named_solution()?)?;
         let count = list.mutants.len();
         if let Some(number) = self.numbers.iter().find(|number| !(1..=count).contains(*number)) {
             return Err(format!("there is no mutant {number}; {} lists mutants 1 to {count}", list.file()));
@@ -141,14 +206,27 @@ impl Mutants {
     }
 }
 
+/// Counts the `diagnoses` that locate their change in each way.
+fn hits(diagnoses: &[Diagnosis]) -> String {
+    let marked = diagnoses.iter().filter(|it| it.marks_changed_function).count();
+    let decisive = diagnoses.iter().filter(|it| it.is_in_decisive_reaction).count();
+    let listed = diagnoses.iter().filter(|it| it.is_listed).count();
+    format!("{marked} marked in the changed function, {decisive} in the decisive reaction, {listed} in the listing")
+}
+
+fn save_listing(root: &Path, name: &str, text: &str) -> Result<(), String> {
+    let folder = root.join("target/bank/listings");
+    let saved =
+        std::fs::create_dir_all(&folder).and_then(|()| std::fs::write(folder.join(format!("{name}.txt")), text));
+    saved.map_err(|error| format!("{}: {error}", folder.display()))
+}
+
 /// Prints how well each mutant's failure is listed, and saves the listings in `target/bank/listings`.
 fn measure_listings<'l>(
     grader: &Grader,
     root: &Path,
     (sample, mut spares): (Vec<Drawn<'l>>, Vec<Drawn<'l>>),
 ) -> Result<ExitCode, String> {
-    let folder = root.join("target/bank/listings");
-    std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let mut lengths = Vec::new();
     let mut found = 0;
     let mut found_if_verbose = 0;
@@ -165,8 +243,7 @@ fn measure_listings<'l>(
             }
             Some(Listing { run, text: None, .. }) => format!("{run} has no listing"),
             Some(Listing { run, text: Some(text), has_changed_line, has_it_if_verbose }) => {
-                let file = folder.join(format!("{name}.txt"));
-                std::fs::write(&file, &text).map_err(|error| format!("{}: {error}", file.display()))?;
+                save_listing(root, &name, &text)?;
                 lengths.push(text.lines().count());
                 found += usize::from(has_changed_line);
                 found_if_verbose += usize::from(has_it_if_verbose);

@@ -100,6 +100,11 @@ pub fn is_in_faulty_function(files: &Files, edit: &str, place: &str) -> bool {
     points_to(place, &faulty_functions(&original, &edited))
 }
 
+/// Returns true if one function of `source` contains both lines.
+pub(crate) fn in_same_function(source: &str, one: usize, other: usize) -> bool {
+    declarations(source).iter().any(|function| function.lines.contains(&one) && function.lines.contains(&other))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

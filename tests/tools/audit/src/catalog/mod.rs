@@ -36,6 +36,7 @@ pub use self::bug_set::BugSet;
 pub use self::detection_trial::{Block, Detection, block_seeds, first_finding, run_block};
 pub use self::edit::Edit;
 pub use self::false_accusations::safety_findings;
+pub(crate) use self::faulty_functions::in_same_function;
 pub use self::faulty_functions::is_in_faulty_function;
 pub use self::function_variants::COPY_MARK;
 pub use self::harm_measurement::ShownHarm;

@@ -103,21 +103,18 @@ impl MutantList {
         let file = list_file(solution);
         let path = workspace.join(&file);
         let text = fs::read_to_string(&path).map_err(|error| format!("{file}: {error}"))?;
-        let lines: Vec<&str> = text.lines().collect();
         // A list from an earlier release may name the solution's old folder, so translate it to the current path.
-        let present = |line: &&str| Vec::from_iter(line.split(' ').map(course_config::present_path)).join(" ");
+        let present = |line: &str| Vec::from_iter(line.split(' ').map(course_config::present_path)).join(" ");
         let first_line = format!("# Mutants of {}, for `cargo lab mutants`. Version 1", solution.folder);
-        if lines.first().map(present).as_ref() != Some(&first_line) {
+        if text.lines().next().map(present).as_ref() != Some(&first_line) {
             return Err(format!("{file} must begin with the line: {first_line}"));
         }
-        let starts: Vec<usize> = (0..lines.len()).filter(|at| lines[*at].starts_with(MUTANT)).collect();
-        let read = |(number, start): (usize, &usize)| {
-            let block = lines[*start..starts.get(number).copied().unwrap_or(lines.len())].join("\n");
-            let mutant = Mutant::parse(number, block.trim_end(), start + 1);
-            let mutant = mutant.and_then(|mutant| mutant.check_fit(workspace).map(|()| mutant));
-            mutant.map_err(|error| format!("{file}:{}: mutant {number}: {error}", start + 1))
+        let read = |(number, (line, block)): (usize, (usize, String))| {
+            let mutant = Mutant::parse(number, &block, line);
+            let mutant = mutant.and_then(|mutant| check_fit(&mutant.edits, workspace).map(|()| mutant));
+            mutant.map_err(|error| format!("{file}:{line}: mutant {number}: {error}"))
         };
-        let mutants = (1..).zip(&starts).map(read).collect::<Result<_, _>>()?;
+        let mutants = (1..).zip(blocks(&text)).map(read).collect::<Result<_, _>>()?;
         Ok(Self { solution: *solution, mutants, path })
     }
 
@@ -164,16 +161,24 @@ impl Mutant {
             edits: Edit::parse(text, first_line)?,
         })
     }
+}
 
-    fn check_fit(&self, workspace: &Path) -> Result<(), String> {
-        self.edits.iter().try_for_each(|edit| {
-            let source = fs::read_to_string(workspace.join(&edit.file));
-            let changed = edit.apply(&source.map_err(|error| format!("{}: {error}", edit.file))?);
-            changed
-                .map(drop)
-                .map_err(|error| format!("{error}\nupdate the edit to match the source, or draw a new sample"))
-        })
-    }
+/// Returns the text of each mutant in a list, with the number of its first line.
+pub(super) fn blocks(list: &str) -> Vec<(usize, String)> {
+    let lines = Vec::from_iter(list.lines());
+    let starts = Vec::from_iter((0..lines.len()).filter(|at| lines[*at].starts_with(MUTANT)));
+    let ends = starts.iter().copied().skip(1).chain([lines.len()]);
+    let block = |(&start, end): (&usize, usize)| (start + 1, lines[start..end].join("\n").trim_end().to_owned());
+    starts.iter().zip(ends).map(block).collect()
+}
+
+/// Checks that `edits` still apply to the sources in `workspace`.
+pub(super) fn check_fit(edits: &[Edit], workspace: &Path) -> Result<(), String> {
+    edits.iter().try_for_each(|edit| {
+        let source = fs::read_to_string(workspace.join(&edit.file));
+        let changed = edit.apply(&source.map_err(|error| format!("{}: {error}", edit.file))?);
+        changed.map(drop).map_err(|error| format!("{error}\nupdate the edit to match the source, or draw a new sample"))
+    })
 }
 
 #[cfg(test)]

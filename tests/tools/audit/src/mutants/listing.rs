@@ -9,6 +9,7 @@ use rand::seq::SliceRandom;
 
 use super::list::{Mutant, MutantList, Verdict};
 use crate::catalog::Edit;
+use crate::habits::Program;
 
 /// The solution whose view can be turned off.
 const WITH_VIEW: &str = "raft";
@@ -68,38 +69,48 @@ impl<'l> Drawn<'l> {
 
     /// Lists `run` with the program `lab`, which is built from the mutant in `tree`. Returns `None` if that run passes.
     pub(super) fn list(&self, lab: &Path, run: &str, tree: &Path, workspace: &Path) -> Result<Option<Listing>, String> {
-        let why = |options: &[&str]| {
-            let mut command = Command::new(lab);
-            command.current_dir(tree).arg("why").args(run.split(' ')).args(options);
-            command.env_remove("CARGO_MANIFEST_DIR").env("CARGO_TARGET_DIR", workspace.join("target/bank/target"));
-            command.output().map_err(|error| format!("cannot start {}: {error}", lab.display()))
-        };
-        let output = why(&["--lines"])?;
-        if String::from_utf8_lossy(&output.stderr).contains("this run passes") {
+        let (text, errors) = lab_output(lab, &format!("why {run} --lines"), tree, workspace)?;
+        if errors.contains("this run passes") {
             return Ok(None);
         }
-        let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        let verbose = why(&["--lines", "--verbose"])?.stdout;
+        let (verbose, _) = lab_output(lab, &format!("why {run} --lines --verbose"), tree, workspace)?;
+        let changes = self.mutant.edits.iter().map(|edit| changed_place(&self.list.solution, edit, workspace));
+        let changes = changes.collect::<Result<Vec<_>, _>>()?;
         Ok(Some(Listing {
             run: run.to_owned(),
-            has_changed_line: self.is_shown_in(&text, workspace)?,
-            has_it_if_verbose: self.is_shown_in(&String::from_utf8_lossy(&verbose), workspace)?,
+            has_changed_line: changes.iter().any(|change| shows(&text, change)),
+            has_it_if_verbose: changes.iter().any(|change| shows(&verbose, change)),
             text: Some(text).filter(|text| !text.is_empty()),
         }))
     }
+}
 
-    /// Returns true if the listing `text` has a line that the mutant of `workspace` changes.
-    fn is_shown_in(&self, text: &str, workspace: &Path) -> Result<bool, String> {
-        let mut is_shown = false;
-        for edit in &self.mutant.edits {
-            let before = std::fs::read_to_string(workspace.join(&edit.file)).map_err(|error| error.to_string())?;
-            let changed = changed_lines(&before, &edit.apply(&before)?);
-            let file = edit.file.replacen(self.list.solution.folder, self.list.solution.replaces, 1);
-            let mut places = text.lines().filter_map(place_of);
-            is_shown |= places.any(|(name, line)| Path::new(&file).ends_with(name) && changed.contains(&line));
-        }
-        Ok(is_shown)
-    }
+/// A file of the crate that a solution replaces, and the lines of it that a mutant changes.
+type Change = (String, RangeInclusive<usize>);
+
+/// Runs `lab`, which is built in the scratch copy `tree` of `workspace`. Returns its standard output and standard error.
+pub(super) fn lab_output(
+    lab: &Path,
+    arguments: &str,
+    tree: &Path,
+    workspace: &Path,
+) -> Result<(String, String), String> {
+    let mut command = Command::new(lab);
+    command.current_dir(tree).args(arguments.split(' '));
+    command.env_remove("CARGO_MANIFEST_DIR").env("CARGO_TARGET_DIR", workspace.join("target/bank/target"));
+    let output = command.output().map_err(|error| format!("cannot start {}: {error}", lab.display()))?;
+    Ok([output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).into())
+}
+
+pub(super) fn changed_place(solution: &Program, edit: &Edit, workspace: &Path) -> Result<Change, String> {
+    let before = std::fs::read_to_string(workspace.join(&edit.file)).map_err(|error| error.to_string())?;
+    let lines = changed_lines(&before, &edit.apply(&before)?);
+    Ok((edit.file.replacen(solution.folder, solution.replaces, 1), lines))
+}
+
+/// Returns true if `listing` has one of the changed lines.
+pub(super) fn shows(listing: &str, (file, lines): &Change) -> bool {
+    listing.lines().filter_map(place_of).any(|(name, line)| Path::new(file).ends_with(name) && lines.contains(&line))
 }
 
 /// Returns the file and the line of a row in a listing.

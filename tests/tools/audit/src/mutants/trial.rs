@@ -1,7 +1,7 @@
 //! Builds a mutant in the scratch copy, and runs the graded tests on it until one fails.
 
 use std::ops::ControlFlow;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use grading::suites::{self, LabTest};
@@ -9,6 +9,7 @@ use grading::watch::Strictness;
 use runner::run::{FailFast, Jobs, Limits, Outcome, Pool, Report, SeedRange, Setting, TestCase};
 use starter::Files;
 
+use super::diagnosis::Diagnosis;
 use super::list::{Mutant, Verdict};
 use super::listing::{Drawn, Listing};
 use crate::catalog::{Edit, MeasuredReport, ScratchCopy, make_edits, substitute};
@@ -51,6 +52,12 @@ impl Grader {
         }
     }
 
+    /// Builds the mutants with debug information, as a student's code is built. A report needs it to read stacks.
+    #[must_use]
+    pub fn with_debug_information(self) -> Self {
+        Self { copy: self.copy.with_cargo_config(&[]), ..self }
+    }
+
     /// Sets whether the report of each failure is measured. That often takes longer than finding the failure.
     #[must_use]
     pub fn with_reports(self, measures_reports: bool) -> Self {
@@ -65,12 +72,34 @@ impl Grader {
         solution: &Program,
         mutant: &Mutant,
     ) -> Result<(Verdict, String, Option<MeasuredReport>), String> {
-        match self.copy.build_changed(|files| stand_in(solution, &mutant.edits, files)) {
-            Ok(lab) => self.run(&lab, solution, mutant),
-            Err(error) if error.contains(&format!("--> {}/", solution.replaces)) => {
-                Ok((Verdict::DoesNotCompile, Verdict::DoesNotCompile.words().to_owned(), None))
-            }
-            Err(error) => Err(error),
+        match self.build(solution, &mutant.edits)? {
+            Some(lab) => self.run(&lab, solution, &mutant.edits),
+            None => Ok((Verdict::DoesNotCompile, Verdict::DoesNotCompile.words().to_owned(), None)),
+        }
+    }
+
+    /// Builds `solution` with `edits`, and returns its `lab` program. Returns `None` if the edits do not compile.
+    fn build(&self, solution: &Program, edits: &[Edit]) -> Result<Option<PathBuf>, String> {
+        match self.copy.build_changed(|files| stand_in(solution, edits, files)) {
+            Err(error) if error.contains(&format!("--> {}/", solution.replaces)) => Ok(None),
+            built => built.map(Some),
+        }
+    }
+
+    /// Returns the report and the listing of a mutant's first failure, or else the description of its result.
+    pub fn diagnose(
+        &self,
+        workspace: &Path,
+        solution: &Program,
+        edits: &[Edit],
+    ) -> Result<Result<Diagnosis, String>, String> {
+        let Some(lab) = self.build(solution, edits)? else {
+            return Ok(Err(Verdict::DoesNotCompile.words().to_owned()));
+        };
+        let (verdict, result, _) = self.run(&lab, solution, edits)?;
+        match result.split_once(" in ").filter(|_| verdict == Verdict::Fails) {
+            Some((_, run)) => Diagnosis::of(&lab, run, (&self.copy.root(), workspace), (solution, &edits[0])).map(Ok),
+            None => Ok(Err(result)),
         }
     }
 
@@ -84,7 +113,7 @@ impl Grader {
         };
         // Without a view, the recorded run may pass.
         match list(&drawn.list.result(drawn.mutant.number)?)? {
-            None => list(&self.run(&lab, solution, drawn.mutant)?.1),
+            None => list(&self.run(&lab, solution, &drawn.mutant.edits)?.1),
             listing => Ok(listing),
         }
     }
@@ -93,7 +122,7 @@ impl Grader {
         &self,
         lab: &Path,
         solution: &Program,
-        mutant: &Mutant,
+        edits: &[Edit],
     ) -> Result<(Verdict, String, Option<MeasuredReport>), String> {
         let jobs = seed_by_seed(&graded_tests(solution), self.seeds);
         let limits = Limits { wall: WALL_LIMIT, ..Limits::default() };
@@ -117,7 +146,7 @@ impl Grader {
         pool.sweep(&jobs, &mut FailFast::default(), |_, _| {}, each)?;
         let (verdict, words) = result?;
         let failed = failed.filter(|_| self.measures_reports);
-        let report = failed.map(|job| self.copy.measure_report(lab, &job.to_string(), &mutant.edits)).transpose()?;
+        let report = failed.map(|job| self.copy.measure_report(lab, &job.to_string(), edits)).transpose()?;
         Ok((verdict, words, report))
     }
 }

@@ -7,7 +7,8 @@ use std::fs;
 use std::path::Path;
 
 use course::cli_testing::Cli;
-use course::mutants::{MutantList, Verdict, stand_in};
+use course::habits::Program;
+use course::mutants::{Generated, MutantList, Verdict, stand_in};
 
 use super::root;
 
@@ -86,4 +87,19 @@ fn an_unknown_solution_or_a_missing_list_is_rejected() {
 
     let empty = tempfile::tempdir().unwrap();
     assert!(MutantList::load_all(empty.path()).unwrap_err().contains("no solution has a `.mutants` file"));
+}
+
+#[test]
+fn every_generated_mutant_applies_to_its_solution() {
+    for (name, count) in [("raft-loop", 150), ("service-loop", 30), ("raft", 60)] {
+        assert_eq!(Generated::load(root(), Program::named(name).unwrap()).unwrap().len(), count);
+    }
+}
+
+#[test]
+fn a_generated_list_is_not_overwritten_and_its_sets_are_kept_apart() {
+    let lab = lab();
+    lab.run("mutants --solution raft-loop --generate 5").rejects("delete it to draw a new list");
+    lab.run("mutants --solution raft-loop --set tuning 2").rejects("mutant 2 is not in this set");
+    lab.run("mutants --solution shards --set tuning").rejects("create it with --generate COUNT");
 }

@@ -1,0 +1,83 @@
+//! Measures how well a mutant's report and listing locate its change, by running the commands that a student would.
+
+use std::path::Path;
+
+use super::listing::{changed_place, lab_output, shows};
+use crate::catalog::{Edit, in_same_function};
+use crate::habits::Program;
+
+/// What a student sees of a failing mutant.
+#[derive(Clone, Debug)]
+pub struct Diagnosis {
+    /// The arguments that select the failing run.
+    pub run: String,
+    /// The report, followed by the listing that it suggests.
+    pub text: String,
+    /// True if the report marks a line of the changed function itself. Its callers do not count, because in an event
+    /// loop, the only caller that takes a lock is the loop.
+    pub marks_changed_function: bool,
+    /// True if the listing shows the change before it turns to the origins of values.
+    pub is_in_decisive_reaction: bool,
+    /// True if the listing shows the change anywhere.
+    pub is_listed: bool,
+}
+
+impl Diagnosis {
+    /// Reports and lists `run` with the program `lab`, which is built in `tree` from `solution` with this `edit`.
+    pub(super) fn of(
+        lab: &Path,
+        run: &str,
+        (tree, workspace): (&Path, &Path),
+        (solution, edit): (&Program, &Edit),
+    ) -> Result<Self, String> {
+        let (report, _) = lab_output(lab, &format!("run {run}"), tree, workspace)?;
+        let command = report.lines().find_map(|line| line.trim_start().strip_prefix("= lines: cargo lab "));
+        let listing = command.map(|command| lab_output(lab, command, tree, workspace)).transpose()?;
+        let (listing, _) = listing.unwrap_or_default();
+
+        let change = changed_place(solution, edit, workspace)?;
+        let source = std::fs::read_to_string(tree.join(&change.0)).map_err(|error| error.to_string())?;
+        let marked_line = marked_line(&report, &change.0);
+        Ok(Self {
+            run: run.to_owned(),
+            marks_changed_function: marked_line.is_some_and(|line| in_same_function(&source, line, *change.1.start())),
+            is_in_decisive_reaction: shows(&decisive_part(&listing), &change),
+            is_listed: shows(&listing, &change),
+            text: format!("{report}\n{listing}"),
+        })
+    }
+}
+
+/// Returns the line that the error in `report` marks, if it is in `file`. A warning may be printed before the error.
+fn marked_line(report: &str, file: &str) -> Option<usize> {
+    let error = report.lines().skip_while(|line| !line.starts_with("error"));
+    let place = error.map(str::trim_start).find_map(|line| line.strip_prefix("--> "))?;
+    place.strip_prefix(file)?.split(':').nth(1)?.parse().ok()
+}
+
+/// Returns the first headings and rows of a listing. An origin begins with a sentence, and excerpts with an empty line.
+fn decisive_part(listing: &str) -> String {
+    let is_heading_or_row =
+        |line: &&str| line.starts_with(|first: char| first.is_ascii_digit() || " >".contains(first));
+    Vec::from_iter(listing.lines().take_while(is_heading_or_row)).join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_errors_own_mark_counts() {
+        let report = "warning[a]: b\n --> raft/src/a.rs:3:1\nerror[c]: d\n  --> raft/src/a.rs:17:9\n";
+        assert_eq!(marked_line(report, "raft/src/a.rs"), Some(17));
+        assert_eq!(marked_line(report, "raft/src/b.rs"), None);
+    }
+
+    #[test]
+    fn origins_and_excerpts_are_not_part_of_the_decisive_reaction() {
+        let decisive = "0.4 S3: thread `a` starts\n  a.rs:1  b\n0.4 S3: thread `c` starts\n> a.rs:2  d";
+        for rest in ["\n`x` was set by:\n  a.rs:9  e", "\n\nSelected lines:\n0.1 S3"] {
+            assert_eq!(decisive_part(&format!("{decisive}{rest}")), decisive);
+        }
+    }
+}
