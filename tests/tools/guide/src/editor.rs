@@ -16,7 +16,7 @@ const WINDOWS_EXTENSIONS: [&str; 3] = [".exe", ".cmd", ".bat"];
 pub(crate) struct Place {
     /// The file's path, relative to the root of the workspace.
     pub(crate) file: String,
-    line: u32,
+    line: usize,
 }
 
 impl Place {
@@ -32,13 +32,8 @@ impl Place {
 
     /// Parses `file`, `file:line` or `file:line:column`.
     fn parse(text: &str) -> Self {
-        let mut place = Self { file: text.trim_end().to_owned(), line: 1 };
-        while let Some((file, number)) = place.file.rsplit_once(':')
-            && let Ok(line) = number.parse()
-        {
-            place = Self { file: file.to_owned(), line };
-        }
-        place
+        let place = plumbing::place::Place::parse(text.trim_end());
+        Self { file: place.file.to_owned(), line: place.line.unwrap_or(1) }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use plumbing::listing_request::Request;
+use plumbing::place::Place;
 use probed::debug_text::CUT;
 use probed::protocol::{LinePlan, Search, Trace, probe_number};
 
@@ -147,12 +148,7 @@ fn notes_of(sources: &Sources, trace: &Trace, length: Length) -> String {
 
 /// Splits `FILE:LINE` or `FILE:LINE:COLUMN` into the file and the line.
 fn split(place: &str) -> Option<(&str, usize)> {
-    fn last_number(text: &str) -> Option<(&str, usize)> {
-        let (rest, number) = text.rsplit_once(':')?;
-        Some((rest, number.parse().ok()?))
-    }
-    let (rest, number) = last_number(place.trim())?;
-    Some(last_number(rest).unwrap_or((rest, number))).filter(|(file, _)| !file.is_empty())
+    Place::parse(place.trim()).file_and_line().filter(|(file, _)| !file.is_empty())
 }
 
 fn find_file(sources: &Sources, root: &Path, name: &str) -> Result<usize, String> {

@@ -81,7 +81,7 @@ impl Notes {
             Kind::Function { .. } | Kind::Iteration { .. } => {}
             Kind::Closure { .. } => self.has_begun = true,
             Kind::Step { remark, .. } => self.results.extend(remark.clone()),
-            Kind::Outcome { remark } => self.results.push((*remark).to_owned()),
+            Kind::Outcome(outcome) => self.results.push(outcome.words().to_owned()),
             Kind::Condition { label: None } => self.results.push(answer.to_owned()),
             Kind::Comparison { operator, .. } if operand(0).or(operand(1)).is_some() => {
                 let [left, right] = length.pair([0, 1].map(|it| operand(it).unwrap_or("_")), contrasted);

@@ -58,14 +58,33 @@ pub(crate) enum Kind {
         operator: String,
         label: String,
     },
-    /// Something happens that `remark` describes, such as an early return by `?`.
-    Outcome {
-        remark: &'static str,
-    },
+    Outcome(Outcome),
     Values {
         role: Role,
         values: Vec<Named>,
     },
+}
+
+/// Something that happens without a value.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Outcome {
+    /// The pattern of an `if let` or a `while let` matches.
+    Taken,
+    NotTaken,
+    /// The `?` operator returns.
+    EarlyReturn,
+    EmptyBlock,
+}
+
+impl Outcome {
+    pub(crate) fn words(self) -> &'static str {
+        match self {
+            Self::Taken => "taken",
+            Self::NotTaken => "not taken",
+            Self::EarlyReturn => "`?` returns",
+            Self::EmptyBlock => "does nothing",
+        }
+    }
 }
 
 /// One of the values that a probe reports.
@@ -144,6 +163,6 @@ impl Kind {
 
     /// Returns true if the probe encloses or reads an expression, which may keep it from compiling.
     pub(crate) fn has_values(&self) -> bool {
-        matches!(self, Self::Condition { .. } | Self::Comparison { .. } | Self::Outcome { .. } | Self::Values { .. })
+        matches!(self, Self::Condition { .. } | Self::Comparison { .. } | Self::Outcome(_) | Self::Values { .. })
     }
 }

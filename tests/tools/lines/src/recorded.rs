@@ -86,13 +86,10 @@ impl<'r> Recorded<'r> {
         if turn.copy != 0 {
             return "runs when the test starts the server from a copy of its disk";
         }
-        let causes =
-            self.inputs_of(turn).iter().filter_map(|input| Some((input.moment.event, input.cause.as_deref()?)));
-        let latest = causes.clone().rfind(|(own, _)| *own <= event);
-        // A turn may run some code before the first event that tells why.
-        latest
-            .or(causes.into_iter().next().filter(|(_, cause)| cause.starts_with("is woken")))
-            .map_or("runs", |it| it.1)
+        let mut causes = self.inputs_of(turn).iter().filter(|input| input.cause.is_some());
+        let latest = causes.clone().rfind(|input| input.moment.event <= event);
+        let input = latest.or_else(|| causes.next().filter(|first| first.is_wake_up));
+        input.and_then(|input| input.cause.as_deref()).unwrap_or("runs")
     }
 
     /// Returns the events of `turn` from the last cause up to `event`, until the next cause.

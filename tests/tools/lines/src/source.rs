@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use plumbing::build_output::normalized;
+use plumbing::place::Place;
 use probed::protocol::{Point, TypeDefinition, probe_number, probe_position};
 
 use crate::insertion::{self, Edit};
@@ -81,9 +82,9 @@ impl Sources {
 
     /// Returns the position of the file and the line at a `place` such as `raft/src/lib.rs:12:5`.
     pub(crate) fn locate(&self, place: &str) -> Option<(usize, usize)> {
-        let mut parts = place.split(':');
-        let path = normalized(Path::new(parts.next()?));
-        Some((self.0.iter().position(|source| path == Path::new(&source.path))?, parts.next()?.parse().ok()?))
+        let (file, line) = Place::parse(place).file_and_line()?;
+        let path = normalized(Path::new(file));
+        Some((self.0.iter().position(|source| path == Path::new(&source.path))?, line))
     }
 
     /// Returns the shortest end of the path of `source` that identifies it.

@@ -11,6 +11,7 @@
 //! | [`listing_request`] | Defines what `lab why` asks of the program that lists lines |
 //! | [`file_digest`] | Computes the digest of a file that was handed out |
 //! | [`output_file`] | Replaces a file atomically, and checks a path that the user has named |
+//! | [`place`] | Parses and formats a location in a source file |
 //! | [`signals`] | Catches termination signals |
 //! | [`process_status`] | Reads a process's status on Linux |
 //! | [`run_json`] | Defines the types for deserializing the output of `lab run --json` |
@@ -27,6 +28,7 @@ pub mod file_digest;
 pub mod launch;
 pub mod listing_request;
 pub mod output_file;
+pub mod place;
 pub mod process_status;
 pub mod run_json;
 pub mod signals;

@@ -113,8 +113,8 @@ pub struct Choice {
     pub copy: Option<DiskCopy>,
     /// The location that the report marks.
     pub mark: Option<String>,
-    /// What the marked statement does, if the report has found one.
-    pub label: Option<String>,
+    /// What is missing after the marked statement, if its change is not wrong in itself.
+    pub missing: Option<String>,
     /// A word in the usual names of the field that the failure is about, if the view shows it changing in the marked turn.
     pub field_word: Option<String>,
     /// The turn that panics, with the source lines of its stack.
@@ -178,6 +178,8 @@ pub struct Input {
     pub moment: Moment,
     /// What happens, as a phrase whose subject is the thread. It is `None` for an input that the thread only fetches.
     pub cause: Option<String>,
+    /// True if another thread has woken the turn. The turn then runs some code before `moment`.
+    pub is_wake_up: bool,
     /// Where the value comes from, if that is certain.
     pub source: Option<Source>,
 }

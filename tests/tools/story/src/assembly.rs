@@ -13,7 +13,7 @@ use crate::overview::{fault_summary, highlights, server_table};
 use crate::stall::Stall;
 use crate::time::Measurement;
 use crate::walk::{Walk, is_about_raft};
-use crate::{Origin, Story, TimeAccount, derived_fields, explain};
+use crate::{Mark, Story, TimeAccount, derived_fields, explain};
 
 impl Story {
     /// Builds the story of a recorded run: the events that led to `finding`, a failure or a warning, within the server
@@ -21,35 +21,34 @@ impl Story {
     /// crashes. `servers` is the number of servers that the test starts with.
     pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
         match finding {
-            Some(finding) => Self::with_origin(record, servers, finding).0,
+            Some(finding) => Self::with_mark(record, servers, finding).0,
             None => highlights::of_run(record, servers),
         }
     }
 
-    /// Builds the story of `finding` and finds its origin, which is `None` if the finding's own location is the best
-    /// starting point.
-    pub fn with_origin(record: &Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>) {
+    /// Builds the story of `finding` and chooses its mark, which is `None` if there is nothing to say about a location.
+    pub fn with_mark(record: &Record, servers: usize, finding: &Finding) -> (Self, Option<Mark>) {
         let trace = Trace::new(record);
         let model = Model::new(&trace, topology(record, servers));
-        let Chosen { story, origin, .. } = Self::assemble(record, &model, finding);
-        (story, origin)
+        let Chosen { story, mark, .. } = Self::assemble(record, &model, finding);
+        (story, mark)
     }
 
-    /// Like [`with_origin`](Self::with_origin), but also says where the time went. It [completes](crate::events::complete)
+    /// Like [`with_mark`](Self::with_mark), but also says where the time went. It [completes](crate::events::complete)
     /// the record, and adds the field `is_repetition` to requests that a stall repeats.
     pub fn for_report(
         record: &mut Record,
         servers: usize,
         finding: &Finding,
-    ) -> (Self, Option<Origin>, Option<TimeAccount>) {
+    ) -> (Self, Option<Mark>, Option<TimeAccount>) {
         add_faults(record, servers);
         let trace = Trace::new(record);
         let model = Model::new(&trace, topology(record, servers));
-        let Chosen { story, origin, account, repetitions } = Self::assemble(record, &model, finding);
+        let Chosen { story, mark, account, repetitions } = Self::assemble(record, &model, finding);
         let mut fields = derived_fields::of(&model);
         fields.extend(repetitions.into_iter().map(|send| (send, ("is_repetition", true.into()))));
         add_fields(record, fields);
-        (story, origin, account)
+        (story, mark, account)
     }
 
     fn assemble(record: &Record, model: &Model<'_>, finding: &Finding) -> Chosen {
@@ -72,14 +71,14 @@ impl Story {
         let is_narrated = whole.cited().any(|event| event.narration().is_some());
         let is_walk_in_group = of_group.group.is_raft && is_about_raft(finding) && !is_narrated;
         let mut walk = Walk::new(if is_walk_in_group { &of_group } else { &whole });
-        let origin = explain::origin(&whole).or_else(|| walk.find_origin());
+        let mark = explain::mark(&whole).or_else(|| walk.find_mark());
         let explained = explain::story(&of_group).filter(|_| !is_narrated);
         let has_lock_cycle = explained.as_ref().is_some_and(|story| !story.lock_orders.is_empty());
         let stall = Stall::of(&whole, &awaited).filter(|_| !has_lock_cycle);
         let since = stall.as_ref().map(|stall| stall.since);
         let candidates = Candidates {
             explained,
-            origin,
+            mark,
             walk,
             is_walk_in_group,
             clues: stall.iter().flat_map(Stall::clues).collect(),

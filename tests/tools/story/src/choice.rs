@@ -10,7 +10,7 @@ use crate::overview::{needed_faults, restarts};
 use crate::stall::{Clue, Rank};
 use crate::time::Measurement;
 use crate::walk::Walk;
-use crate::{Origin, Step, Story, TimeAccount};
+use crate::{Mark, MarkKind, Step, Story, TimeAccount};
 
 /// The maximum number of lines in a story with clues, not counting those that `needed_faults.rs` adds.
 const LINES_MAX: usize = 6;
@@ -20,7 +20,7 @@ pub(crate) struct Candidates<'a> {
     /// The story of a failure that has an explanation of its own, such as a deadlock. It is about one group.
     pub(crate) explained: Option<Story>,
     /// The line at which that explanation or the walk ends.
-    pub(crate) origin: Option<Origin>,
+    pub(crate) mark: Option<Mark>,
     pub(crate) walk: Walk<'a>,
     /// True if the walk is about one group.
     pub(crate) is_walk_in_group: bool,
@@ -32,7 +32,7 @@ pub(crate) struct Candidates<'a> {
 #[derive(Default)]
 pub(crate) struct Chosen {
     pub(crate) story: Story,
-    pub(crate) origin: Option<Origin>,
+    pub(crate) mark: Option<Mark>,
     pub(crate) account: Option<TimeAccount>,
     /// The events that send the requests which the story describes as repeated.
     pub(crate) repetitions: Vec<u64>,
@@ -40,10 +40,10 @@ pub(crate) struct Chosen {
 
 /// Chooses the story, the mark, the account and the rule for `run`, whose finding is about `group`.
 pub(crate) fn choose<'a>(run: &'a Run<'a>, group: &GroupRecord<'_>, candidates: Candidates<'a>) -> Chosen {
-    let Candidates { explained, origin, walk, is_walk_in_group, mut clues, measurement, act } = candidates;
+    let Candidates { explained, mark, walk, is_walk_in_group, mut clues, measurement, act } = candidates;
     let measurement = measurement.filter(|measurement| !is_outdone(measurement, &clues));
     measurement.iter().for_each(|measurement| keep_beside(measurement, &mut clues));
-    let origin = (origin.or_else(|| mark_of_clues(run, &clues, act.is_some())))
+    let mark = (mark.or_else(|| mark_of_clues(run, &clues, act.is_some())))
         .or_else(|| measurement.as_ref()?.mark.clone())
         .or_else(|| Some(act.as_ref()?.mark.clone()));
 
@@ -62,7 +62,7 @@ pub(crate) fn choose<'a>(run: &'a Run<'a>, group: &GroupRecord<'_>, candidates: 
     } else {
         needed_faults::add(&mut story.steps, run, is_traced, !clues.is_empty());
     }
-    if let Some(act) = act.filter(|act| origin.as_ref() == Some(&act.mark)) {
+    if let Some(act) = act.filter(|act| mark.as_ref() == Some(&act.mark)) {
         act.add_to(&mut story.steps);
     }
     restarts::add(&mut story.steps, run, &analyzed);
@@ -70,7 +70,27 @@ pub(crate) fn choose<'a>(run: &'a Run<'a>, group: &GroupRecord<'_>, candidates: 
     let account = measurement.map(|measurement| measurement.account);
     story.rule = TimeAccount::rule_for(account.as_ref(), run.finding).and_then(RuleId::statement);
     let repetitions = clues.iter().flat_map(|clue| &clue.repetitions).map(|send| send.number).collect();
-    Chosen { story, origin, account, repetitions }
+    let mark = mark.or_else(|| Some(Mark::named(MarkKind::Reported, run.finding.place.as_deref()?, "")));
+    let mark = mark.map(|mark| with_event(run, &story.steps, mark));
+    Chosen { story, mark, account, repetitions }
+}
+
+/// Finds the event of a mark that has only a place. The events of the story's `steps` are preferred.
+fn with_event<'a>(run: &Run<'a>, steps: &[Step], mark: Mark) -> Mark {
+    let Some(place) = mark.place.as_deref().filter(|_| mark.event.is_none()) else { return mark };
+    // A finding may blame an earlier critical section rather than the running thread.
+    if mark.kind == MarkKind::Reported && run.finding.thread.as_deref() == Some(run.trace.thread_name(run.end)) {
+        return Mark { event: Some(run.end.number), ..mark };
+    }
+    let is_there =
+        |event: &Event<'_>| event.place() == Some(place) && run.server().is_none_or(|it| event.node == Some(it));
+    let cited = steps.iter().rev().filter_map(|step| run.trace.event(step.event));
+    let since_input = |step: Event<'a>| {
+        let earlier = run.trace.in_thread_before(step).take_while(|event| !event.is_input());
+        [step].into_iter().chain(earlier)
+    };
+    let event = cited.flat_map(since_input).find(is_there).or_else(|| run.before.iter().rfind(is_there));
+    Mark { event: event.map(|event| event.number), ..mark }
 }
 
 /// Returns true if `measurement` marks nothing, but one of the `clues` does.
@@ -90,8 +110,8 @@ fn keep_beside(measurement: &Measurement, clues: &mut Vec<Clue<'_>>) {
 
 /// Returns the mark of the best clue. If the last act of an awaited server is known, a mark must be more specific than
 /// that act: a blocked thread, or that server's part in a repeated exchange.
-fn mark_of_clues(run: &Run<'_>, clues: &[Clue<'_>], has_last_act: bool) -> Option<Origin> {
-    let is_on_server = |mark: &Origin| run.trace.event(mark.event?)?.node.filter(|node| Some(*node) == run.server());
+fn mark_of_clues(run: &Run<'_>, clues: &[Clue<'_>], has_last_act: bool) -> Option<Mark> {
+    let is_on_server = |mark: &Mark| run.trace.event(mark.event?)?.node.filter(|node| Some(*node) == run.server());
     let is_usable = |clue: &&Clue<'_>| match clue.rank {
         rank if rank <= Rank::PendingWork => true,
         Rank::RaftExchange | Rank::Heartbeat if has_last_act => clue.mark.as_ref().and_then(is_on_server).is_some(),

@@ -1,8 +1,8 @@
 //! Explains a recorded run for reports and HTML pages. The explanation is a [`Story`], which contains the steps that
 //! led to the failure, two facts that contradict each other, and the state of each server. Read `assembly.rs` first.
 //!
-//! A story states only what the record proves. Guesses about the student's code appear only in [`Story::hint`]. An
-//! [`Origin`] is the source line that a report marks as a place to start debugging.
+//! A story states only what the record proves. Guesses about the student's code appear only in [`Story::hint`]. A
+//! [`Mark`] is the source line that a report marks as a place to start debugging.
 //!
 //! An event flows one way: from the record, through the model and the analyses, to the choice and the text.
 //!
@@ -37,7 +37,7 @@ pub mod events;
 mod explain;
 mod facts;
 mod findings;
-mod origin;
+mod mark;
 mod overview;
 mod rpcs;
 mod stall;
@@ -52,7 +52,7 @@ use std::collections::BTreeMap;
 
 use self::findings::codes_like;
 pub use self::findings::is_above_raft;
-pub use self::origin::Origin;
+pub use self::mark::{Mark, MarkKind};
 pub use self::overview::diagram_labels::labelled;
 pub use self::overview::fault_summary::{between_faults, repairs};
 pub use self::overview::run_divergence::{diff, first_effect};

@@ -10,6 +10,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::process::Command;
 
+use plumbing::place::Place;
 use serde::Deserialize;
 
 use ::tests::check::CodeDefinition;
@@ -166,9 +167,9 @@ impl Grader {
 
     /// Returns the name of the function that contains the source location `place`, given as `file:line:column`.
     fn function_at(&self, place: &str) -> Option<String> {
-        let mut pieces = place.split(':');
-        let source = fs::read_to_string(self.root.join(pieces.next()?)).ok()?;
-        function_around(&source, pieces.next()?.parse().ok()?).map(str::to_owned)
+        let (file, line) = Place::parse(place).file_and_line()?;
+        let source = fs::read_to_string(self.root.join(file)).ok()?;
+        function_around(&source, line).map(str::to_owned)
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use plumbing::place::Place;
+
 use super::listing::{changed_place, lab_output, shows};
 use crate::catalog::{Edit, in_same_function};
 use crate::habits::Program;
@@ -52,7 +54,7 @@ impl Diagnosis {
 fn marked_line(report: &str, file: &str) -> Option<usize> {
     let error = report.lines().skip_while(|line| !line.starts_with("error"));
     let place = error.map(str::trim_start).find_map(|line| line.strip_prefix("--> "))?;
-    place.strip_prefix(file)?.split(':').nth(1)?.parse().ok()
+    Some(Place::parse(place)).filter(|place| place.file == file)?.line
 }
 
 /// Returns the first headings and rows of a listing. An origin begins with a sentence, and excerpts with an empty line.

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 use std::process::Command;
 
+use plumbing::place::Place;
 use rand::SeedableRng;
 use rand::seq::SliceRandom;
 
@@ -115,8 +116,7 @@ pub(super) fn shows(listing: &str, (file, lines): &Change) -> bool {
 
 /// Returns the file and the line of a row in a listing.
 fn place_of(row: &str) -> Option<(&str, usize)> {
-    let (name, line) = row.strip_prefix([' ', '>'])?.split_whitespace().next()?.split_once(':')?;
-    Some((name, line.parse().ok()?))
+    Place::parse(row.strip_prefix([' ', '>'])?.split_whitespace().next()?).file_and_line()
 }
 
 /// Returns the numbers of the lines of `after` that differ from `before`, or of the two lines around a removal.

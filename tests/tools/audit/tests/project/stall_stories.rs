@@ -8,7 +8,7 @@ use labsim::node::Node;
 use labsim::sync::{Condvar, Mutex};
 use labsim::{Config, channel, simulate, thread};
 use runner::report::write_run_page;
-use story::{Origin, Story};
+use story::{Mark, Story};
 use tests::check::{Code, Finding};
 use tests::harness::Lab;
 use tests::suites::{LabTest, PART_2A, Setup};
@@ -47,9 +47,9 @@ impl Explanation {
             labsim::record::quietly(|| thread::sleep(PATIENCE));
             labsim::fail("no progress", ());
         });
-        let (story, origin) = Story::with_origin(&outcome.record, 1, finding);
+        let (story, mark) = Story::with_mark(&outcome.record, 1, finding);
         let lines = story.steps.into_iter().map(|step| step.text).chain(story.beside);
-        Self { text: Vec::from_iter(lines).join("\n"), marked: origin.and_then(source_text).unwrap_or_default() }
+        Self { text: Vec::from_iter(lines).join("\n"), marked: mark.and_then(source_text).unwrap_or_default() }
     }
 
     #[track_caller]
@@ -58,8 +58,8 @@ impl Explanation {
     }
 }
 
-fn source_text(origin: Origin) -> Option<&'static str> {
-    let line: usize = origin.place?.strip_prefix(file!())?.split(':').nth(1)?.parse().ok()?;
+fn source_text(mark: Mark) -> Option<&'static str> {
+    let line: usize = mark.place?.strip_prefix(file!())?.split(':').nth(1)?.parse().ok()?;
     include_str!("stall_stories.rs").lines().nth(line - 1)
 }
 

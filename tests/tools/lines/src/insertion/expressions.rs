@@ -7,7 +7,7 @@ use super::places::{self, Reading};
 use super::statements::start_of;
 use super::variables::{self, is_assignment, is_comparison, is_lazy};
 use super::{Code, Edit, Inserter, PROBES};
-use crate::probe::{Index, Kind, Role, Showing};
+use crate::probe::{Index, Kind, Outcome, Role, Showing};
 
 impl Inserter<'_> {
     /// Probes `expression`. `is_result` says whether its value is that of the function.
@@ -38,8 +38,7 @@ impl Inserter<'_> {
             _ if is_result => self.with_value(expression, Role::Result),
             Expr::Try(attempt) => {
                 let operand = Code::of(&attempt.expr);
-                let (probe, number) =
-                    self.add(Kind::Outcome { remark: "`?` returns" }, &Code::of(&attempt.question_token));
+                let (probe, number) = self.add(Kind::Outcome(Outcome::EarlyReturn), &Code::of(&attempt.question_token));
                 self.insert(operand.bytes.start, format!(" {PROBES}::tried({number}, "), probe);
                 self.expression(&attempt.expr, false);
                 self.insert(operand.bytes.end, ")", probe);
@@ -195,10 +194,10 @@ impl Inserter<'_> {
         // A `let` has no value, so only the branches can tell its result.
         let patterns = variables::patterns_in(&branch.cond);
         let has_patterns = !patterns.is_empty();
-        let not_taken = Kind::Outcome { remark: "not taken" };
+        let not_taken = Kind::Outcome(Outcome::NotTaken);
         if has_patterns {
             let start = start_of(&branch.then_branch);
-            self.report(start, Kind::Outcome { remark: "taken" }, &header);
+            self.report(start, Kind::Outcome(Outcome::Taken), &header);
             let bindings = self.bind(patterns, &Code::of(&branch.cond));
             self.report_values(start, Role::Locals, bindings, &header);
         }

@@ -7,7 +7,7 @@ use syn::{AttrStyle, Attribute, Block, Expr, ExprClosure, FnArg, Item, Local, Pa
 use super::places::Reading;
 use super::writes::Ending;
 use super::{Code, Inserter, PROBES, Scope, definitions, variables};
-use crate::probe::{Index, Kind, Role, Showing};
+use crate::probe::{Index, Kind, Outcome, Role, Showing};
 
 impl Visit<'_> for Inserter<'_> {
     fn visit_item(&mut self, item: &Item) {
@@ -92,7 +92,7 @@ impl Inserter<'_> {
         self.enter(start, Kind::Function { name, arguments, matters, computes: !is_trivial }, &whole);
         self.report_values(start, Role::Parameters, parameters, &header);
         if body.stmts.is_empty() {
-            self.report(start, Kind::Outcome { remark: "does nothing" }, &header);
+            self.report(start, Kind::Outcome(Outcome::EmptyBlock), &header);
         }
         self.block(body, has_result);
         self.scope = None;

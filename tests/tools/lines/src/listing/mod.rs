@@ -207,9 +207,8 @@ impl<'r> Lister<'_, 'r> {
         let panic = self.choice.panic.as_ref().filter(|(turn, _)| *turn == trace.turn).map(|(_, stack)| &stack[..]);
         let mut section = Section::of_turn(candidate, (&steps, &slice), &decision, panic, self.printer.length);
 
-        // The report's label says what has not changed, if its finding is about that.
-        let missing = self.choice.label.as_ref().and_then(|label| label.split_once(", but "));
-        if let Some(((_, missing), mark)) = missing.zip(section.mark).filter(|_| relevance == Relevance::Marked)
+        if let Some((missing, mark)) = self.choice.missing.as_ref().zip(section.mark)
+            && relevance == Relevance::Marked
             && let Content::Code { notes, .. } = &mut section.rows[mark].content
         {
             notes.add_remark(format!("but {missing}"));
@@ -218,7 +217,7 @@ impl<'r> Lister<'_, 'r> {
             section.add_remark("the loop was still repeating when the run was stopped".to_owned());
         }
         if let Some(place) = panic.and_then(<[_]>::last).filter(|place| !section.shows(self.recorded.sources, place)) {
-            section.add_remark(format!("it panics at {place}, in code that is not traced here"));
+            section.add(Content::Panic(place.clone()));
         }
         let ending = match relevance {
             _ if panic.is_some() => ", and panics",

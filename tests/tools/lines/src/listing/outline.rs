@@ -85,7 +85,7 @@ pub(crate) fn all_rows(steps: &Steps<'_>, listed: Option<&[Row]>) -> Vec<(Row, b
             (Content::Code { notes, .. }, Some((Row { content: Content::Code { notes: known, .. }, .. }, _))) => {
                 known.clone_from(notes);
             }
-            (Content::Remark(remark), None) if remark.starts_with("it panics") => rows.push((own.clone(), true)),
+            (Content::Panic(_), None) => rows.push((own.clone(), true)),
             _ => {}
         }
     }

@@ -8,6 +8,7 @@ use probed::protocol::Hit;
 
 use super::folding::{Folding, Path};
 use super::tree::{Group, Node};
+use crate::layout::counted;
 use crate::notes::{Length, Notes, call_of};
 use crate::probe::{Kind, Probe, Role};
 use crate::source::{Sources, file_number, in_same_file};
@@ -37,7 +38,22 @@ pub(crate) enum Content {
     Repetitions(usize),
     /// This many iterations are folded, because the turn is listed for another one.
     OtherIterations(usize),
+    /// The thread panics at this place, which has no probes.
+    Panic(String),
     Remark(String),
+}
+
+impl Content {
+    /// Returns the sentence of a row that has no code.
+    pub(crate) fn remark(&self) -> Option<String> {
+        Some(match self {
+            Self::Code { .. } => return None,
+            Self::Repetitions(count) => format!("{} of these lines", counted(*count, "more repetition")),
+            Self::OtherIterations(count) => format!("{} folded", counted(*count, "other iteration")),
+            Self::Panic(place) => format!("it panics at {place}, in code that is not traced here"),
+            Self::Remark(remark) => remark.clone(),
+        })
+    }
 }
 
 impl Row {

@@ -105,11 +105,14 @@ impl<'r> Section<'r> {
         other.rows.last().is_some_and(|last| self.rows.iter().any(|row| row.place() == last.place()))
     }
 
-    /// Adds `remark` after the rows.
-    pub(super) fn add_remark(&mut self, remark: String) {
-        let last =
-            self.rows.last().map(|last| Row { depth: 0, nesting: 0, content: Content::Remark(remark), ..last.clone() });
+    /// Adds a row with `content` after the others.
+    pub(super) fn add(&mut self, content: Content) {
+        let last = self.rows.last().map(|last| Row { depth: 0, nesting: 0, content, ..last.clone() });
         self.rows.extend(last);
+    }
+
+    pub(super) fn add_remark(&mut self, remark: String) {
+        self.add(Content::Remark(remark));
     }
 
     /// Removes the lines of unfinished statements that come after the last one known to have been reached.

@@ -6,7 +6,7 @@ use super::sections::Section;
 use super::text::{Part, Printer};
 use crate::origins::slice::carries;
 use crate::origins::steps::{Spot, Steps};
-use crate::probe::{Kind, Probe, Role};
+use crate::probe::{Kind, Outcome, Probe, Role};
 
 const STUBS_MAX: usize = 2;
 
@@ -53,7 +53,7 @@ fn first_line(steps: &Steps<'_>, entry: usize) -> Option<usize> {
     let text = &steps.sources.file_of(steps.hits[entry].probe).text;
     let does_nothing = |hit: &usize| match steps.probe(*hit) {
         Probe { kind: Kind::Step { .. }, code, .. } => is_placeholder(&text[code.clone()], arguments),
-        Probe { kind: Kind::Outcome { remark }, .. } => *remark == "does nothing",
+        Probe { kind: Kind::Outcome(outcome), .. } => *outcome == Outcome::EmptyBlock,
         _ => matches!(steps.role(*hit), Some(Role::Parameters | Role::Literal | Role::Result)),
     };
     let end = (entry + 1..steps.hits.len()).find(|hit| !does_nothing(hit))?;

@@ -7,7 +7,7 @@ use probed::protocol::Trace;
 
 use super::rows::{Content, Row};
 use super::sections::Section;
-use crate::layout::{WIDTH, counted, fits, seconds, with_notes, wrapped};
+use crate::layout::{WIDTH, fits, seconds, with_notes, wrapped};
 use crate::notes::{Length, Notes};
 use crate::recorded::Recorded;
 
@@ -88,15 +88,11 @@ impl Printer<'_, '_> {
         let opening =
             format!("{opening}{}{}", "| ".repeat(row.depth.min(BARS_MAX)), "  ".repeat(row.nesting.min(BLOCKS_MAX)));
         let column = opening.chars().count();
-        let remark = match &row.content {
-            Content::Code { file, line, notes, .. } => {
-                let code = self.recorded.sources.0[*file].line(*line).unwrap_or_default();
-                return self.code(&format!("{opening}{code}"), notes, (column, is_marked));
-            }
-            Content::Repetitions(count) => format!("{} of these lines", counted(*count, "more repetition")),
-            Content::OtherIterations(count) => format!("{} folded", counted(*count, "other iteration")),
-            Content::Remark(remark) => remark.clone(),
-        };
+        if let Content::Code { file, line, notes, .. } = &row.content {
+            let code = self.recorded.sources.0[*file].line(*line).unwrap_or_default();
+            return self.code(&format!("{opening}{code}"), notes, (column, is_marked));
+        }
+        let remark = row.content.remark().unwrap_or_default();
         wrapped(&format!("{opening}.. "), &" ".repeat(column + ".. ".len()), &remark)
     }
 }

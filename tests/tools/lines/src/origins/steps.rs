@@ -5,7 +5,7 @@ use std::ops::Range;
 use plumbing::listing_request::Turn;
 use probed::protocol::{Hit, Point, Trace};
 
-use crate::probe::{Kind, Named, Probe, Role};
+use crate::probe::{Kind, Named, Outcome, Probe, Role};
 use crate::source::{Sources, file_number};
 
 /// The most hits before a value that are searched for its inputs.
@@ -128,7 +128,7 @@ impl<'r> Steps<'r> {
     pub(crate) fn is_condition(&self, hit: usize) -> bool {
         match self.probe(hit).kind {
             Kind::Condition { .. } | Kind::Comparison { .. } => true,
-            Kind::Outcome { remark } => remark.ends_with("taken"),
+            Kind::Outcome(outcome) => matches!(outcome, Outcome::Taken | Outcome::NotTaken),
             _ => false,
         }
     }
@@ -139,7 +139,7 @@ impl<'r> Steps<'r> {
         match (&probe.kind, self.named(spot)) {
             (_, Some(named)) => named.codes.first().unwrap_or(&probe.code).clone(),
             // The condition of an `if let` is the part of its statement that has run so far.
-            (Kind::Outcome { .. }, _) => self.statement_of(spot.hit).map_or(probe, |it| self.probe(it)).code.clone(),
+            (Kind::Outcome(_), _) => self.statement_of(spot.hit).map_or(probe, |it| self.probe(it)).code.clone(),
             _ => probe.code.clone(),
         }
     }

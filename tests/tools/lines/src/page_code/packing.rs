@@ -203,7 +203,7 @@ impl Packer {
                 Content::Code { file, line, notes, .. } => {
                     (listed.steps.sources.0[*file].line(*line), notes.without_inputs().text(Length::Brief))
                 }
-                Content::Remark(remark) => (None, remark.clone()),
+                Content::Remark(_) | Content::Panic(_) => (None, row.content.remark().unwrap_or_default()),
                 Content::Repetitions(_) | Content::OtherIterations(_) => (None, String::new()),
             };
             let (file, line) = row.place().unwrap_or_default();

@@ -199,10 +199,10 @@ fn choice_for_failure(report: &Report, turns: &Turns<'_>) -> Result<Choice, Stri
     let Some(story) = &report.story else { return Ok(Choice::default()) };
     Ok(Choice {
         mark: report.marked_place().map(str::to_owned),
-        label: report.marked_statement().map(|statement| statement.label.clone()),
+        missing: report.marked_statement().and(report.change.as_ref()).and_then(|it| it.missing()).map(str::to_owned),
         field_word: report.change.as_ref().and_then(|change| change.field_word()).map(str::to_owned),
         tested_crate: provided_code::crate_of(report.run.job.case.test.part.name).map(str::to_owned),
-        ..turns.of_failure(report.run.stats.servers, finding, story, report.origin.as_ref())
+        ..turns.of_failure(report.run.stats.servers, finding, story, report.mark.as_ref())
     })
 }
 

@@ -8,9 +8,10 @@ use std::time::Duration;
 use grading::check::{Class, Code, Finding};
 use labsim::moments::Moment;
 use labsim::record::{Event, Record};
+use plumbing::place::Place;
 use serde::Serialize;
 use story::events::node_of;
-use story::{Origin, Story};
+use story::{MarkKind, Story};
 
 use super::moments::Visit;
 use crate::run::{Report, sources};
@@ -104,22 +105,25 @@ impl Timeline<'_> {
     fn marked(&self, finding: &Finding, story: &Story) -> Option<Stop> {
         let end = self.record.events.iter().rfind(|event| event.kind == "fail")?;
         let mut title = format!("{}: {}", finding.definition(), story.headline);
-        if let Some(Origin { place, event: None, .. }) = &self.report.origin {
-            title += "\nThis is where the failure was detected.";
-            title.extend(place.as_ref().map(|place| format!(" It originated at {place}.")));
-        }
         let is_blocked = finding.waited_since.is_some()
             || matches!(finding.code, Code::Deadlock | Code::PossibleDeadlock | Code::ThreadStuck | Code::TimeLimit);
-        let origin = self.report.origin.as_ref().filter(|origin| origin.event.is_some());
-        if let Some(origin) = origin {
-            let event = self.record.event(origin.event?)?;
-            let statement = self.report.marked_statement();
-            let section = statement.map(|statement| &*statement.section).or(origin.place.as_deref());
-            return Some(Stop {
-                statement: statement.and_then(|statement| file_and_line(&statement.place)),
-                lists_threads: is_blocked,
-                ..self.stop(event, section, node_of(event), title)?
-            });
+        let mark = self.report.mark.as_ref();
+        let marked_event = mark.and_then(|mark| self.record.event(mark.event?));
+        match mark.map(|mark| (mark.kind, &mark.place)) {
+            None | Some((MarkKind::Reported, _)) => {}
+            Some((MarkKind::Unknown | MarkKind::Blamed, place)) => {
+                title += "\nThis is where the failure was detected.";
+                title.extend(place.as_ref().map(|place| format!(" It originated at {place}.")));
+            }
+            Some((_, place)) => {
+                let statement = self.report.marked_statement();
+                let section = statement.map(|statement| &*statement.section).or(place.as_deref());
+                return Some(Stop {
+                    statement: statement.and_then(|statement| file_and_line(&statement.place)),
+                    lists_threads: is_blocked,
+                    ..self.stop(marked_event?, section, node_of(marked_event?), title)?
+                });
+            }
         }
         // A history is checked in the test's code, which has nothing to inspect. Stop at the story's last source line
         // instead.
@@ -138,15 +142,11 @@ impl Timeline<'_> {
             return Some(Stop { lists_threads, ..self.stop(end, None, None, title)? });
         }
 
-        // If the finding names no thread, its location belongs to an earlier event, so look for that event in the
-        // story.
-        let place = finding.place.as_deref();
         let groups = story::events::topology(self.record, self.report.run.stats.servers).groups;
         let first_node = groups.iter().find(|group| group.name == finding.group).map_or(0, |group| group.first);
         let node = finding.node.map(|server| u64::from(first_node + server)).or(node_of(end));
-        let mut cited = story.steps.iter().filter_map(|step| self.record.event(step.event));
-        let earlier = cited.rfind(|event| event.text_of("place") == place && node_of(event) == node);
-        self.stop(earlier.filter(|_| finding.thread.is_none()).unwrap_or(end), place, node, title)
+        let is_reported = mark.is_some_and(|mark| mark.kind == MarkKind::Reported);
+        self.stop(marked_event.filter(|_| is_reported).unwrap_or(end), finding.place.as_deref(), node, title)
     }
 
     fn at_event(&self, event: &Event, title: String) -> Option<Stop> {
@@ -188,9 +188,8 @@ impl Timeline<'_> {
 }
 
 fn file_and_line(place: &str) -> Option<(PathBuf, u32)> {
-    let (line, _column) = place.rsplit_once(':')?;
-    let (file, line) = line.rsplit_once(':')?;
-    Some((sources::root()?.join(file), line.parse().ok()?))
+    let (file, line) = Place::parse(place).file_and_line()?;
+    Some((sources::root()?.join(file), line.try_into().ok()?))
 }
 
 #[cfg(test)]

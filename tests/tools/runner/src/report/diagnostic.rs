@@ -2,9 +2,10 @@
 //! labeled notes.
 
 use annotate_snippets::{AnnotationKind, Element, Level, Origin, Renderer, Snippet};
+use plumbing::place::Place;
 
 use super::fitted_excerpt::FittedExcerpt;
-use super::source_excerpt::{Excerpt, split_place};
+use super::source_excerpt::Excerpt;
 use crate::run::statement::Statement;
 
 /// The width of report cards and reports. Only commands and paths may be wider, because they must stay on one line.
@@ -211,8 +212,8 @@ impl Diagnostic<'_> {
         let title = at_most(wrapped(self.title, title_width(self.code), 0), style.limit(TITLE_LINES_MAX)).join("\n");
         let (mut elements, mut label): (Vec<Element<'_>>, _) = (Vec::new(), self.label);
         let columns = if style.is_verbose || style.is_cargo_test { VERBOSE_SOURCE_COLUMNS } else { COLUMNS };
-        match (self.place.and_then(split_place), excerpt) {
-            (Some((path, ..)), Some(excerpt)) => {
+        match (self.place.map(Place::parse), excerpt) {
+            (Some(Place { file: path, .. }), Some(excerpt)) => {
                 let rows = if let SourceLines::Around { extra_rows } = self.source_lines { extra_rows } else { 0 };
                 let fitted = FittedExcerpt::new(excerpt, columns - GUTTER, rows);
                 let beside = label.take_if(|label| GUTTER + fitted.mark_end + label.len() < COLUMNS);
@@ -221,11 +222,11 @@ impl Diagnostic<'_> {
                 let snippet = snippet.annotation(AnnotationKind::Primary.span(fitted.mark).label(beside));
                 elements.push(snippet.annotations(context.map(|line| AnnotationKind::Visible.span(line))).into());
             }
-            (Some((path, line, column)), None) => {
+            (Some(Place { file: path, line: Some(line), column }), None) => {
                 let origin = Origin::path(path).line(line);
                 elements.push(column.into_iter().fold(origin, Origin::char_column).into());
             }
-            (None, _) => {}
+            _ => {}
         }
         let label = Note::of("mark", label.filter(|_| !elements.is_empty()), 0);
         elements.extend(self.second_snippet(columns));
@@ -242,7 +243,7 @@ impl Diagnostic<'_> {
         let (place, label) = self.second_mark?;
         let excerpt = Excerpt::at(place)?;
         let fitted = FittedExcerpt::new(&excerpt, columns - GUTTER, 0);
-        let snippet = Snippet::source(fitted.source).path(split_place(place)?.0).line_start(excerpt.first_line);
+        let snippet = Snippet::source(fitted.source).path(Place::parse(place).file).line_start(excerpt.first_line);
         Some(snippet.annotation(AnnotationKind::Context.span(fitted.mark).label(label)).into())
     }
 
@@ -250,7 +251,7 @@ impl Diagnostic<'_> {
     /// shortened source line, so its value may be wrong.
     fn with_true_column(&self, line: &str) -> String {
         let corrected = self.place.filter(|_| line.contains("--> ")).and_then(|place| {
-            let (path, number, _) = split_place(place)?;
+            let (path, number) = Place::parse(place).file_and_line()?;
             Some(format!("{}{place}", line.split_once(&format!("{path}:{number}:"))?.0))
         });
         corrected.unwrap_or_else(|| line.trim_end().to_owned())

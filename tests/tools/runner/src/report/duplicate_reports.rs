@@ -78,7 +78,7 @@ impl Diagnosis {
         let story = report.story.as_ref();
         Self {
             place: report.marked_place().map(str::to_owned),
-            label: report.origin.as_ref().map(|origin| without_numbers(&origin.label)),
+            label: report.own_mark().map(|mark| without_numbers(&mark.label)),
             guess: story.and_then(|story| story.hint.as_deref()).map(without_numbers),
             mistake: story.and_then(|story| story.mistake.clone()),
         }

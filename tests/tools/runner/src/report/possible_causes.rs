@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use grading::check::{Class, Code, Finding, Kind, Rule};
+use plumbing::place::Place;
 
-use super::source_excerpt::split_place;
 use crate::run::Run;
 use crate::units::seconds;
 
@@ -204,12 +204,13 @@ fn is_same_server(run: &Run, failure: &Finding, warning: &Finding) -> bool {
 
 /// True if both findings cite the same event, or if a thread in the failure is waiting at the warning's source line.
 fn is_same_call(failure: &Finding, warning: &Finding) -> bool {
-    let is_there = |(file, line, _): (&str, usize, _)| {
+    let is_there = |(file, line): (&str, usize)| {
         let place = format!("{file}:{line}:");
         failure.place.as_deref().into_iter().chain(failure.further_lines()).any(|text| text.contains(&place))
     };
     warning.moments.iter().any(|moment| failure.moments.contains(moment))
-        || holds_up_server(warning) && warning.place.as_deref().and_then(split_place).is_some_and(is_there)
+        || holds_up_server(warning)
+            && warning.place.as_deref().and_then(|it| Place::parse(it).file_and_line()).is_some_and(is_there)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 use grading::check::{Class, Code, Finding, Kind};
 use grading::watch::Strictness;
 use labsim::ThreadStack;
-use story::{Origin, Step, Story};
+use story::{Mark, Step, Story};
 
 use super::diagnostic::Style;
 use super::test_command::{Runs, test_command};
@@ -71,7 +71,7 @@ fn is_critical_section(run: &Run, finding: &Finding) -> bool {
 /// Returns the label for a finding's marked source line, if the line needs one.
 pub(super) fn label(run: &Run, finding: &Finding) -> Option<&'static str> {
     if is_critical_section(run, finding) {
-        return Some(Origin::SECTION);
+        return Some(Mark::SECTION);
     }
     if finding.code == Code::Registered && finding.thread.is_some() {
         return Some("the thread's last lock call, or its start");

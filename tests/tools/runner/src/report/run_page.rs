@@ -73,8 +73,8 @@ pub(crate) fn write_run_record(report: &Report, record: &Record, to: &mut dyn Wr
 pub fn write_run_page(report: &Report, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     let mut header = header(report, record);
     let of_steps = report.story.iter().flat_map(|story| &story.steps).filter_map(|step| step.place.as_ref());
-    if let Some(origin) = &report.origin {
-        header.finding.place.clone_from(&origin.place);
+    if let Some(mark) = report.own_mark() {
+        header.finding.place.clone_from(&mark.place);
     }
     header.report = report_for_page(report);
     let case = report.run.job.case;

@@ -127,7 +127,7 @@ fn render(
     let no_story = Story::default();
     let story = report.story.as_ref().unwrap_or(&no_story);
     let step = report.run.job.case.test.handout_step();
-    let place = report.origin.as_ref().map_or(&finding.place, |origin| &origin.place).as_deref();
+    let place = report.own_mark().map_or(&finding.place, |mark| &mark.place).as_deref();
     let noticed_after = finding.place.as_deref().filter(|own| Some(*own) != place);
     let second_lock = noticed_after.filter(|_| finding.code == Code::Deadlock && finding.blame.is_some());
 
@@ -149,7 +149,7 @@ fn render(
     let has_location = place.is_some() || story.steps.iter().any(|step| step.place.is_some());
 
     let mut notes = vec![
-        Note::of("origin", report.origin.as_ref().filter(|_| place.is_none()).map(|origin| &origin.label), 0),
+        Note::of("origin", report.own_mark().filter(|_| place.is_none()).map(|mark| &mark.label), 0),
         Note::of("noticed after", noticed_after.filter(|_| !has_location || style.is_verbose), 0),
         Note::list("note", facts.filter(|fact| !fact.is_empty())).at_most(style.limit(DETAIL_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
@@ -189,7 +189,7 @@ fn render(
 
 /// Returns the label for the marked line.
 fn mark_label(report: &Report, finding: &Finding) -> String {
-    let words = report.origin.as_ref().map(|origin| &*origin.label).or_else(|| run_facts::label(&report.run, finding));
+    let words = report.own_mark().map(|mark| &*mark.label).or_else(|| run_facts::label(&report.run, finding));
     words.map_or("place to start".to_owned(), |words| format!("place to start: {words}"))
 }
 
@@ -426,12 +426,17 @@ mod tests {
         assert!(guided_report(&timed_out(STEP, Code::HeartbeatLate)).starts_with("error"));
     }
 
+    fn mark_at(place: Option<&str>) -> story::Mark {
+        let kind = if place.is_some() { story::MarkKind::Action } else { story::MarkKind::Unknown };
+        story::Mark { kind, event: None, place: place.map(str::to_owned), label: "label".to_owned() }
+    }
+
     #[test]
-    fn the_origin_of_a_failure_is_its_main_location() {
+    fn the_mark_of_a_failure_is_its_main_location() {
         let mut report = timed_out("reelection_2a", Code::HeartbeatLate);
         report.run.failure_mut().unwrap().finding.place = Some("noticed.rs:2:1".to_owned());
         for (place, expected) in [(Some("origin.rs:1:1"), "--> origin.rs:1:1"), (None, "= origin: label")] {
-            report.origin = serde_json::from_value(serde_json::json!({ "place": place, "label": "label" })).unwrap();
+            report.mark = Some(mark_at(place));
             let text = full_report(&report, Style::VERBOSE);
             assert!(text.contains(expected) && text.contains("= noticed after: noticed.rs:2:1"), "{text}");
             assert!(!text.contains("--> noticed.rs"), "{text}");
@@ -445,9 +450,7 @@ mod tests {
         report.run.failure_mut().unwrap().finding.place = Some("a.rs:1:1".to_owned());
         assert!(full_report(&report, Style::default()).contains(": place to start\n"));
 
-        // The stored origins of earlier releases may have this key.
-        let origin = serde_json::json!({ "place": "a.rs:1:1", "label": "label", "is_proven": true });
-        report.origin = serde_json::from_value(origin).unwrap();
+        report.mark = Some(mark_at(Some("a.rs:1:1")));
         let text = full_report(&report, Style::default());
         assert!(text.contains("place to start: label"), "{text}");
     }

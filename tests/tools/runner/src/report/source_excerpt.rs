@@ -1,5 +1,6 @@
 //! Extracts the source lines around a `file:line` location, for a text report or an HTML page.
 
+use plumbing::place::Place;
 use serde::Serialize;
 
 use super::critical_section;
@@ -42,25 +43,16 @@ pub(super) enum Focus {
     Below,
 }
 
-/// Splits `file:line` or `file:line:column` into the file, the line and the column.
-pub(super) fn split_place(place: &str) -> Option<(&str, usize, Option<usize>)> {
-    fn split(text: &str) -> Option<(&str, usize)> {
-        text.rsplit_once(':').and_then(|(rest, number)| Some((rest, number.parse().ok()?)))
-    }
-    let (rest, last) = split(place)?;
-    Some(split(rest).map_or((rest, last, None), |(file, line)| (file, line, Some(last))))
-}
-
 impl Excerpt {
     /// Reads the source lines around `place`. Returns `None` if the file is gone, or has changed since it was compiled.
     pub(super) fn at(place: &str) -> Option<Self> {
-        Self::within(&sources::compiled_file(split_place(place)?.0)?, place)
+        Self::within(&sources::compiled_file(Place::parse(place).file)?, place)
     }
 
     /// Reads the source lines around a statement, from the start of its function.
     pub(super) fn of_statement(statement: &Statement) -> Option<Self> {
         let focus = if statement.is_before_assignment { Focus::Below } else { Focus::Above };
-        Self::focused(&sources::compiled_file(split_place(&statement.place)?.0)?, &statement.place, focus)
+        Self::focused(&sources::compiled_file(Place::parse(&statement.place).file)?, &statement.place, focus)
     }
 
     pub(super) fn within(file: &[u8], place: &str) -> Option<Self> {
@@ -68,7 +60,8 @@ impl Excerpt {
     }
 
     pub(super) fn focused(file: &[u8], place: &str, focus: Focus) -> Option<Self> {
-        let (path, line, column) = split_place(place)?;
+        let Place { file: path, line, column } = Place::parse(place);
+        let line = line?;
         let (text, ..) = encoding_rs::UTF_8.decode(file);
         let outline = Outline::of(&text);
         let row = line.checked_sub(1).filter(|row| *row < text.lines().count())?;

@@ -3,6 +3,7 @@
 //! Its stack is one sample, whose innermost line is often in a function that the loop calls.
 
 use labsim::{Failure, FailureKind};
+use plumbing::place::Place;
 
 use super::outline::Outline;
 use super::sources;
@@ -19,9 +20,8 @@ pub(super) fn mark(failure: &mut Failure) {
 
 fn innermost_loop(stack: &str, read: impl Fn(&str) -> Option<String>) -> Option<String> {
     stack.lines().find_map(|frame| {
-        let mut place = frame.rsplit_once(" at ")?.1.split(':');
-        let file = place.next()?;
-        let row = place.next()?.parse::<usize>().ok()?.checked_sub(1)?;
+        let (file, line) = Place::parse(frame.rsplit_once(" at ")?.1).file_and_line()?;
+        let row = line.checked_sub(1)?;
         Some(format!("{file}:{}", Outline::of(&read(file)?).loop_start(row)? + 1))
     })
 }

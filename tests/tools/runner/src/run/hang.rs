@@ -22,6 +22,7 @@ use std::time::Duration;
 use grading::check::{Class, Code, Finding, Kind};
 use labsim::{Config, FailureKind};
 use parking_lot::Mutex;
+use plumbing::place::Place;
 
 use super::flood;
 use super::job::Job;
@@ -51,12 +52,12 @@ struct Hang {
     job: Job,
     /// The kind of its failure. Runs that are cut short get the same kind, so that they do not change the exit code.
     kind: Kind,
-    place: Place,
+    place: StuckAt,
 }
 
 /// Where a brief run was stuck.
 #[derive(Debug)]
-struct Place {
+struct StuckAt {
     /// The thread's name without digits, so that the same thread of another server compares equal.
     thread: Option<String>,
     line: String,
@@ -81,7 +82,7 @@ impl Hangs {
         {
             let brief = brief.map_or_else(|| attempt(&Task::Brief), Ok)?;
             let mut known = self.0.lock();
-            match Place::of(&brief.run) {
+            match StuckAt::of(&brief.run) {
                 Some(place) => known.hangs.push(Hang { job, kind, place }),
                 None => _ = known.cleared_tests.insert(job.case.test.name),
             }
@@ -91,7 +92,7 @@ impl Hangs {
 
     /// If the brief run is stuck at the place of a known hang, gives it its final message and returns true.
     fn cut_short(&self, brief: &mut Run) -> bool {
-        let Some(place) = Place::of(brief) else { return false };
+        let Some(place) = StuckAt::of(brief) else { return false };
         let known = self.0.lock();
         let Some(hang) = known.hangs.iter().find(|hang| hang.place.is_same_as(&place)) else { return false };
         let message = format!("the run was stuck at the same place as {}, which had the full wait", hang.job);
@@ -105,7 +106,7 @@ impl Hangs {
     }
 }
 
-impl Place {
+impl StuckAt {
     /// Returns where a brief run has reached a short limit, or `None` if it has not, or if the line is unknown.
     fn of(brief: &Run) -> Option<Self> {
         let finding = brief.finding().filter(|_| brief.was_stopped_early())?;
@@ -115,7 +116,7 @@ impl Place {
         Some(Self {
             thread: finding.thread.as_ref().map(|name| name.replace(|letter: char| letter.is_ascii_digit(), "")),
             line: finding.place.clone()?,
-            functions: own_frames.map(|(function, line)| format!("{} {function}", file_of(line))).collect(),
+            functions: own_frames.map(|(function, line)| format!("{} {function}", Place::parse(line).file)).collect(),
         })
     }
 
@@ -128,10 +129,6 @@ impl Place {
     fn is_within(&self, other: &Self) -> bool {
         other.functions.first().is_some_and(|function| self.functions.contains(function))
     }
-}
-
-fn file_of(line: &str) -> &str {
-    line.rsplit_once(':').map_or(line, |(file, _)| file)
 }
 
 /// Returns the limits of a brief run, given the full ones.
@@ -218,12 +215,12 @@ mod tests {
     #[test]
     fn a_run_that_got_no_cpu_time_has_no_place_and_is_repeated() {
         let starved = looping("sender", &["send at raft/src/lib.rs:5"], Duration::from_millis(10));
-        assert!(Place::of(&starved).is_none() && !is_within_limits(&starved));
+        assert!(StuckAt::of(&starved).is_none() && !is_within_limits(&starved));
     }
 
     #[test]
     fn two_places_are_the_same_if_one_thread_is_in_one_of_the_programs_functions() {
-        let place = |thread, frames: &[&str]| Place::of(&looping(thread, frames, Duration::from_secs(1))).unwrap();
+        let place = |thread, frames: &[&str]| StuckAt::of(&looping(thread, frames, Duration::from_secs(1))).unwrap();
         let harness = "play at tests/framework/grading/src/lib.rs:9";
         let known = place("append to S1", &["term at raft/src/log.rs:7", "commit at raft/src/lib.rs:20", harness]);
         let in_the_loop = ["commit at raft/src/lib.rs:21", harness];

@@ -15,7 +15,7 @@ use labsim::load;
 use labsim::record::Record;
 use labsim::shrink::Trial;
 use labsim::{Config, FailureKind, Scheduler, Trace};
-use story::{Origin, Story, TimeAccount};
+use story::{Mark, Story, TimeAccount};
 
 use super::job::{Job, Mode};
 use super::print_check::PrintCheck;
@@ -94,7 +94,7 @@ pub(crate) fn record_at_most(
 ) -> (Report, Record) {
     let options = RunOptions { size, focus, ..RunOptions::recording(trial) };
     let (run, _, mut record) = attempt(job, options);
-    let (mut story, mut origin, mut account) = explain(&run, &mut record);
+    let (mut story, mut mark, mut account) = explain(&run, &mut record);
 
     // A full record drops its oldest details, which may include the cause of a stall. Now that the stall's start is
     // known, record the run again around that time, unless the user is watching its output or debugging it.
@@ -106,11 +106,11 @@ pub(crate) fn record_at_most(
         let (again, _, focused) = attempt(job, RunOptions { focus, ..options });
         if again.is_same_as(&run) {
             record = focused;
-            (story, origin, account) = explain(&run, &mut record);
+            (story, mark, account) = explain(&run, &mut record);
         }
     }
     let transcript = run.failure().map(|_| Transcript::of(&record));
-    (Report { story, origin, account, transcript, ..run.into() }, record)
+    (Report { story, mark, account, transcript, ..run.into() }, record)
 }
 
 /// Repeats a recorded run up to the critical section of `change`, and returns the statement that makes that change.
@@ -121,14 +121,14 @@ pub(crate) fn probe(job: Job, trial: Option<&Trial>, change: &Change) -> (Run, O
 }
 
 /// Completes the record of a run. If the run has failed, returns its story, the line to mark, and where the time went.
-fn explain(run: &Run, record: &mut Record) -> (Option<Story>, Option<Origin>, Option<TimeAccount>) {
+fn explain(run: &Run, record: &mut Record) -> (Option<Story>, Option<Mark>, Option<TimeAccount>) {
     super::provided_code::annotate(record, run);
     let Some(finding) = run.finding() else {
         story::events::complete(record, run.stats.servers);
         return (None, None, None);
     };
-    let (story, origin, account) = Story::for_report(record, run.stats.servers, finding);
-    (Some(story), origin, account)
+    let (story, mark, account) = Story::for_report(record, run.stats.servers, finding);
+    (Some(story), mark, account)
 }
 
 /// Simulates a job once and records its events. It neither explains a failure nor adds the fields that only pages and

@@ -12,6 +12,7 @@ use course_config::layout;
 use grading::suites::{self, Registry};
 use labsim::Failure;
 use labsim::record::{Event, Record, Value};
+use plumbing::place::Place;
 
 use super::{Run, sources, variable};
 
@@ -30,7 +31,7 @@ pub(super) fn annotate(record: &mut Record, run: &Run) {
     for (name, value) in record.events.iter().flat_map(|event| &event.fields) {
         collect_places(name, value, &mut places);
     }
-    let files = BTreeSet::from_iter(places.into_iter().filter_map(|place| place.split(':').next()));
+    let files = BTreeSet::from_iter(places.into_iter().map(|place| Place::parse(place).file));
     let provided = files.into_iter().filter(|file| is_provided(file, run.job.case.test.part.name));
     let provided = Value::List(provided.map(|file| file.to_owned().into()).collect());
     record.events[end].fields.push(("provided", provided));
@@ -40,8 +41,8 @@ pub(super) fn annotate(record: &mut Record, run: &Run) {
 /// there. `part` is the part under test.
 pub(super) fn move_to_caller(failure: &mut Failure, part: &str) {
     let is_own = |place: &&str| {
-        let file = place.split(':').next().unwrap_or_default();
-        !file.starts_with('/') && !is_provided(file, part)
+        let place = Place::parse(place);
+        place.is_in_workspace() && !is_provided(place.file, part)
     };
     let Some(backtrace) = &failure.backtrace else { return };
     if failure.place.as_deref().filter(is_own).is_none()

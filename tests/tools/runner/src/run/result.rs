@@ -323,9 +323,9 @@ pub struct Report<J = Job> {
     /// The events that led to the failure, if the run was recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub story: Option<Story>,
-    /// Where the failure began, if that is not where it was noticed.
+    /// The place to start, if the run was recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) origin: Option<story::Origin>,
+    pub(crate) mark: Option<story::Mark>,
     /// Where the time went, if the run was too slow.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) account: Option<story::TimeAccount>,
@@ -363,9 +363,14 @@ pub struct Report<J = Job> {
 }
 
 impl Report {
+    /// Returns the mark, unless it is the finding's own location.
+    pub(crate) fn own_mark(&self) -> Option<&story::Mark> {
+        self.mark.as_ref().filter(|mark| mark.kind != story::MarkKind::Reported)
+    }
+
     pub(crate) fn marked_place(&self) -> Option<&str> {
-        match &self.origin {
-            Some(origin) => origin.place.as_deref(),
+        match self.own_mark() {
+            Some(mark) => mark.place.as_deref(),
             None => self.run.finding()?.place.as_deref(),
         }
     }
@@ -404,7 +409,7 @@ impl<J> Report<J> {
             saved,
             original,
             story,
-            origin,
+            mark,
             account,
             change,
             statement,
@@ -422,7 +427,7 @@ impl<J> Report<J> {
             saved,
             original,
             story,
-            origin,
+            mark,
             account,
             change,
             statement,

@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use labsim::record::{Event, Record};
+use plumbing::place::Place;
 use raft_interface::{Index, PeerProgress, ServerId, Term};
 
 use super::decode::{Body, Message, TypedEvent, What, logged, node_of, server_id};
@@ -161,7 +162,7 @@ pub(crate) fn node_width(record: &Record) -> usize {
 
 /// Strips the column from a `file:line:column` location. A location without a column stays as it is.
 pub(crate) fn source_line(place: &str) -> String {
-    place.rsplit_once(':').map(|(line, _)| line).filter(|line| line.contains(':')).unwrap_or(place).to_owned()
+    Place::parse(place).without_column().to_string()
 }
 
 /// Formats a location as ` (file:line)`, or as an empty string if it is unknown.

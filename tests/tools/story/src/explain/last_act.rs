@@ -7,11 +7,11 @@ use crate::events::Action::{Load, Lock};
 use crate::events::Event;
 use crate::events::What::{Call, Compact, Crash, Deliver, Flow, Kill, Restart, Return, Send, Term};
 use crate::facts::Run;
-use crate::{Origin, Step};
+use crate::{Mark, Step};
 
 /// The place to start for a missed expectation.
 pub(crate) struct Act {
-    pub(crate) mark: Origin,
+    pub(crate) mark: Mark,
     /// The story's line about the act.
     pub(crate) line: Step,
 }
@@ -47,7 +47,7 @@ impl Act {
     /// Describes the student's line of `event`, in which its thread does `deed`. Returns `None` for provided code.
     fn new<'a>(run: &Run<'a>, event: Event<'a>, deed: &str) -> Option<Self> {
         let server = run.trace.name(run.server()?);
-        let mark = Origin::start(run.own_line(event)?, format!("{server} {deed}"), Some(event.number));
+        let mark = Mark::at(run.own_line(event)?, format!("{server} {deed}"), event.number);
         Some(Self { mark, line: run.line(event, format!("{server} {deed}")) })
     }
 

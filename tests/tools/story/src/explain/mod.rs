@@ -29,7 +29,7 @@ pub(crate) use self::last_act::Act;
 use crate::events::{Event, What};
 use crate::facts::Run;
 use crate::walk::{Subject, Walk};
-use crate::{Origin, Step, Story, step};
+use crate::{Mark, Step, Story, step};
 
 /// The maximum number of steps in an explainer's story, not counting those that `needed_faults.rs` adds.
 const STEPS_MAX: usize = 5;
@@ -70,13 +70,11 @@ pub(crate) fn explainers(code: Code) -> &'static [Explainer] {
     }
 }
 
-/// Returns the origin of a failure that is caused by an invalid call or a message storm, or that happens in provided
+/// Returns the mark of a failure that is caused by an invalid call or a message storm, or that happens in provided
 /// code.
-pub(crate) fn origin(run: &Run<'_>) -> Option<Origin> {
+pub(crate) fn mark(run: &Run<'_>) -> Option<Mark> {
     let finding = run.finding;
-    let mark = |event: Event<'_>, place: &str, label| {
-        run.is_own(place).then(|| Origin::start(place, label, Some(event.number)))
-    };
+    let mark = |event: Event<'_>, place: &str, label| run.is_own(place).then(|| Mark::at(place, label, event.number));
     if let Some(rejection) = mistyped_calls::unknown_method(run).filter(|_| finding.thread.is_none()) {
         return mark(rejection, rejection.place()?, "the server has no method with this name");
     }

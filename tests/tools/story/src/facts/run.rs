@@ -4,6 +4,7 @@ use std::ops::Deref;
 
 use grading::check::Finding;
 use grading::topology::GroupLayout;
+use plumbing::place::Place;
 use raft_interface::ServerId;
 
 use super::Model;
@@ -63,11 +64,11 @@ impl<'a> Run<'a> {
         self.provided.is_some() && self.trace.is_complete()
     }
 
-    /// Returns true if the student wrote the line at `place`. The locations of libraries are absolute paths.
+    /// Returns true if the student wrote the line at `place`.
     pub(crate) fn is_own(&self, place: &str) -> bool {
-        let file = place.split(':').next().unwrap_or_default();
-        let is_provided = self.provided.as_ref().is_some_and(|provided| provided.contains(&file));
-        file.ends_with(".rs") && !file.starts_with('/') && !file.starts_with("library/") && !is_provided
+        let place = Place::parse(place);
+        let is_provided = self.provided.as_ref().is_some_and(|provided| provided.contains(&place.file));
+        place.file.ends_with(".rs") && place.is_in_workspace() && !is_provided
     }
 
     /// Returns the location of `event`, if the student wrote that line.

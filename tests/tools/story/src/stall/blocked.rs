@@ -12,7 +12,7 @@ use crate::events::Action::{Lock, Put, Request, Take};
 use crate::events::What::{self, Deliver, Flow, Kill, Loss, ThreadEnd, Waits};
 use crate::events::descriptions::{located, seconds};
 use crate::events::{Event, Wait};
-use crate::{Origin, grouped};
+use crate::{Mark, grouped};
 
 /// The maximum number of threads that a line lists as waiting for a lock.
 const WAITERS_SHOWN: usize = 2;
@@ -57,7 +57,7 @@ impl<'a> Stall<'a> {
         if first.wait().is_none() || clue.mark.is_none() {
             let label =
                 format!("this lock is held during {}", if first.wait().is_none() { "an RPC" } else { "a wait" });
-            clue.mark = Some(Origin::start(&held.place, label, Some(first.number)));
+            clue.mark = Some(Mark::at(&held.place, label, first.number));
         }
         Some(clue)
     }

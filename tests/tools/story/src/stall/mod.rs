@@ -32,7 +32,7 @@ use crate::events::What::{self, Check, Crash, Return};
 use crate::events::{Event, Trace};
 use crate::facts::{Awaited, Run};
 use crate::time::has_calls_until_time_limit;
-use crate::{Origin, Step, grouped};
+use crate::{Mark, Step, grouped};
 
 /// A wait or a silence counts as long if it lasts this long or a third of the stall, whichever is shorter.
 const LONG: Duration = Duration::from_secs(5);
@@ -65,7 +65,7 @@ pub(crate) struct Clue<'a> {
     pub(crate) rank: Rank,
     node: Option<ServerId>,
     pub(crate) lines: Vec<Step>,
-    pub(crate) mark: Option<Origin>,
+    pub(crate) mark: Option<Mark>,
     /// The events that send a repeated request.
     pub(crate) repetitions: Vec<Event<'a>>,
 }
@@ -190,8 +190,8 @@ impl<'a> Stall<'a> {
         self.events.iter().copied().filter(move |event| event.node == node)
     }
 
-    fn mark(&self, event: Event<'a>, label: &str) -> Option<Origin> {
-        Some(Origin::start(self.run.own_line(event)?, label, Some(event.number)))
+    fn mark(&self, event: Event<'a>, label: &str) -> Option<Mark> {
+        Some(Mark::at(self.run.own_line(event)?, label, event.number))
     }
 
     /// Creates a clue with one line, which marks the location of `event`.

@@ -13,7 +13,7 @@ use crate::events::What::{Append, Applied, Apply, Commit, Deadline, Flow, Instal
 use crate::events::descriptions::joined;
 use crate::events::{Body, Event, Key, Message, Wait};
 use crate::time::SILENCE_MIN;
-use crate::{Origin, Step};
+use crate::{Mark, Step};
 
 /// Returns true if a leader made progress between two requests: its term changed, or its `prev` and commit indexes did.
 pub(super) fn differs(one: Message<'_>, other: Message<'_>) -> bool {
@@ -115,7 +115,7 @@ impl<'a> Stall<'a> {
             } else {
                 (receiver, "this handles the granted votes")
             };
-            return Some(Clue { mark: mark.map(|mark| Origin { label: label.to_owned(), ..mark }), ..clue });
+            return Some(Clue { mark: mark.map(|mark| Mark { label: label.to_owned(), ..mark }), ..clue });
         }
         let mark = match request.body {
             // Blame the follower if its retry hint does not move the leader to an earlier index.
@@ -155,7 +155,7 @@ impl<'a> Stall<'a> {
         clue.lines[0].text += &format!("; the latest leader is {}", self.trace.actor(won));
         // The client is right to retry if the check has proved that the refusal is wrong, or blames the server.
         let is_refusal_wrong = self.run.finding.code == Code::OwnShardRefused || self.run.finding.last_act.is_some();
-        let of_client = |mark: Option<Origin>| mark.filter(|_| !is_refusal_wrong);
+        let of_client = |mark: Option<Mark>| mark.filter(|_| !is_refusal_wrong);
         let (served, others): (Vec<_>, Vec<_>) = all.iter().partition(|it| Some(it.request.to) == won.node);
         let Some(served) = served.iter().find(|it| it.answer.is_some() && it.send.at >= won.at.max(self.since)) else {
             // If the client has tried the leader too, mark its retry loop, since it may be asking the wrong group.

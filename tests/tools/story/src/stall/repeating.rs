@@ -3,13 +3,15 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use plumbing::place::Place;
+
 use super::{Clue, Rank, Stall};
 use crate::events::What::{self, Invoke};
 use crate::events::descriptions::without_numbers;
 use crate::events::sentences::gist;
 use crate::events::{Event, Message, Wait};
 use crate::facts::ClientCall;
-use crate::{Origin, grouped};
+use crate::{Mark, grouped};
 
 /// How often a request must be sent to one server to count as repeated.
 const REPEATS_MIN: usize = 3;
@@ -111,7 +113,7 @@ impl<'a> Stall<'a> {
     }
 
     /// Adds a line to `clue` for the server's code that answered `exchange`, and returns a mark for that code.
-    pub(super) fn show_answering(&self, exchange: &Exchange<'a>, clue: &mut Clue<'a>) -> Option<Origin> {
+    pub(super) fn show_answering(&self, exchange: &Exchange<'a>, clue: &mut Clue<'a>) -> Option<Mark> {
         let reply = self.trace.cause(exchange.answer?)?;
         let arrival = self.trace.request_for(reply)?;
         let timeout = self.run.timeout_before(reply);
@@ -127,19 +129,15 @@ impl<'a> Stall<'a> {
     }
 
     /// Marks a request's retry loop: the line in its stack that most closely precedes the line of the next sleep.
-    pub(super) fn retry_loop(&self, send: Event<'a>) -> Option<Origin> {
-        let position = |place: &'a str| {
-            let mut parts = place.split(':');
-            parts.next().zip(parts.next()?.parse::<u32>().ok())
-        };
+    pub(super) fn retry_loop(&self, send: Event<'a>) -> Option<Mark> {
         let sleep = self.trace.on_node_after(send).find(|event| event.wait() == Some(Wait::Time))?;
-        let (file, sleep_line) = position(sleep.place()?)?;
+        let (file, sleep_line) = Place::parse(sleep.place()?).file_and_line()?;
         let nearby = self.run.stack_of(send).into_iter().filter_map(|(event, place)| {
-            let (_, line) = position(place).filter(|(other, _)| *other == file)?;
+            let (_, line) = Place::parse(place).file_and_line().filter(|(other, _)| *other == file)?;
             Some((sleep_line.wrapping_sub(line), event.number, place))
         });
         let (_, event, place) = nearby.min()?;
-        Some(Origin::start(place, "this line leads to the repeated request", Some(event)))
+        Some(Mark::at(place, "this line leads to the repeated request", event))
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::threads::Thread;
 use super::{Clue, Rank, Stall};
+use crate::MarkKind;
 use crate::events::Action::{Lock, Spawn, Take};
 use crate::events::What::{Invoke, ThreadEnd};
 use crate::events::descriptions::seconds;
@@ -73,7 +74,8 @@ impl<'a> Stall<'a> {
             format!("{} sends {}{receiver}, and then no other for {lasted} s", self.trace.actor(send), request.method);
         // A Raft server should never be silent, but another server may have finished its work before the stall.
         let rank = if request.is_of_raft() || send.at >= self.since { Rank::Silence } else { Rank::Doubtful };
-        let mut clue = self.clue(rank, choice, text, crate::Origin::LAST_REQUEST).at(send);
+        let mut clue = self.clue(rank, choice, text, "this leads to the last request").at(send);
+        clue.mark = clue.mark.map(|mark| mark.of_kind(MarkKind::LastRequest));
         if !self.is_old(thread.last()?) && !thread.iter().any(is!(ThreadEnd)) {
             clue.lines[0].text += &format!("; its thread `{}` keeps running", self.trace.thread_name(choice));
         } else if let Some(stopped) = self.stopped(rank, thread, None) {

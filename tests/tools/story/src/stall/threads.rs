@@ -6,7 +6,7 @@ use crate::events::What::{
     self, Applied, Call, Compact, Deliver, Flow, Invoke, Progress, Return, Send, ThreadBegin, ThreadEnd, Values, Waits,
 };
 use crate::events::{Event, Wait};
-use crate::grouped;
+use crate::{MarkKind, grouped};
 
 /// The events of one thread, in order. There is at least one.
 pub(super) type Thread<'s, 'a> = &'s [Event<'a>];
@@ -56,7 +56,8 @@ impl<'a> Stall<'a> {
             // Mark the last wait for input, which is in the loop that ended. The very last event may be in a helper.
             let input =
                 thread.iter().rfind(|it| it.is_input() && it.is_in_raft() == step.is_in_raft()).unwrap_or(&step);
-            let mark = self.mark(input, crate::Origin::LAST_INPUT);
+            let mark = self.mark(input, "the thread exits without coming back to this line");
+            let mark = mark.map(|mark| mark.of_kind(MarkKind::Exit));
             return Some(Clue { mark, ..self.clue(rank, step, format!("{who} exits"), "").at(end) });
         }
         if step.does(Request) {

@@ -8,10 +8,10 @@ use crate::events::sentences::quote;
 
 const REGISTER: u64 = 103;
 
-fn explain(run: Run, code: Code) -> (Story, Origin) {
+fn explain(run: Run, code: Code) -> (Story, Mark) {
     let (record, finding) = run.end(code, &[]);
-    let (story, origin) = Story::with_origin(&record, 2, &finding);
-    (story, origin.unwrap())
+    let (story, mark) = Story::with_mark(&record, 2, &finding);
+    (story, mark.unwrap())
 }
 
 /// Returns the story of a test that has given up waiting for the client's first call.
@@ -139,11 +139,11 @@ fn a_read_that_contradicts_a_write_is_shown_with_both_entries_and_its_reply() {
     let mut run = Run::default();
     let write = run.call(0, &[WRITE], "done");
     let reads = run.call(0, &[OTHER, OTHER], "value");
-    let (story, origin) = explain(run, Code::NotLinearizable);
+    let (story, mark) = explain(run, Code::NotLinearizable);
     assert!(story.beside.is_empty(), "{story:?}");
     assert_says(&story, "S0 answers Ok to C0");
     assert!([write[0], reads[1]].iter().all(|section| story.steps.iter().any(|step| step.event == *section)));
-    assert_eq!(origin.label, "the service handles the entries of both calls here");
+    assert_eq!(mark.label, "the service handles the entries of both calls here");
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn a_wrong_result_of_a_direct_call_is_traced_to_the_section_that_woke_it() {
     run.written.add(0, "fail", 0, &[("provided", Value::List(Vec::new()))]);
     let [begun, ended] = [begun, ended].map(Duration::from_millis);
     let finding = Finding::new(Code::NotLinearizable).evidence([begun, ended]).wrong(WrongFact::Result(ended));
-    assert_eq!(Story::with_origin(&run.written.record(), 2, &finding).1.unwrap().event, Some(waker));
+    assert_eq!(Story::with_mark(&run.written.record(), 2, &finding).1.unwrap().event, Some(waker));
 }
 
 #[test]
@@ -213,7 +213,7 @@ const CLERK: &str = "kvraft/src/clerk.rs:4:1";
 const HANDLER: &str = "kvraft/src/server.rs:5:1";
 
 /// Explains a call whose request the leader refuses 20 times. If `polls` is true, the handler sleeps before each reply.
-fn refused(code: Code, polls: bool) -> (Story, Option<Origin>) {
+fn refused(code: Code, polls: bool) -> (Story, Option<Mark>) {
     let mut run = Run::default();
     becomes(&mut run.written, 0, "leader", 1);
     run.invoke();
@@ -230,7 +230,7 @@ fn refused(code: Code, polls: bool) -> (Story, Option<Origin>) {
         run.flow(2, "wait", "kvraft/src/clerk.rs:6:1", &[]);
     }
     let (record, _) = run.end(code, &[]);
-    Story::with_origin(&record, 2, &Finding::new(code).waited_since(Duration::ZERO))
+    Story::with_mark(&record, 2, &Finding::new(code).waited_since(Duration::ZERO))
 }
 
 #[test]
@@ -240,7 +240,7 @@ fn a_handler_that_repeatedly_answers_after_a_sleep_is_not_said_to_time_out() {
 
 #[test]
 fn a_retry_loop_is_not_marked_if_the_finding_blames_the_refusal() {
-    let place = |code| refused(code, false).1.and_then(|origin| origin.place);
+    let place = |code| refused(code, false).1.and_then(|mark| mark.place);
     assert_eq!(place(Code::NoProgress).as_deref(), Some(CLERK));
     assert_eq!(place(Code::OwnShardRefused).as_deref(), Some(HANDLER));
 }

@@ -115,6 +115,6 @@ fn a_wait_in_provided_code_marks_the_lock_that_the_student_holds() {
     let mut found = Finding::quoting(Code::WaitUnderLock, "it makes an RPC");
     found.thread = Some("work".to_owned());
     found.place = Some("versioned/src/clerk.rs:3:1".to_owned());
-    let (_, origin) = Story::with_origin(&written.record(), 3, &found);
-    assert_eq!(origin.and_then(|origin| origin.place).as_deref(), Some("shards/src/own.rs:7:1"));
+    let (_, mark) = Story::with_mark(&written.record(), 3, &found);
+    assert_eq!(mark.and_then(|mark| mark.place).as_deref(), Some("shards/src/own.rs:7:1"));
 }

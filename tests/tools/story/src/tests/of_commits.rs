@@ -64,11 +64,11 @@ impl Run {
     }
 
     /// Ends the run with a finding that `second` applied a different command than S0, and explains it.
-    fn explain(mut self, servers: usize, second: u32) -> (Story, Origin) {
+    fn explain(mut self, servers: usize, second: u32) -> (Story, Mark) {
         self.0.add(second, "fail", 0, &[("provided", Value::List(Vec::new()))]);
         let finding = finding(Code::CommandsAppliedDiffer, second).peer(ServerId(0)).index(1);
-        let (story, origin) = Story::with_origin(&self.0.record(), servers, &finding);
-        (story, origin.unwrap())
+        let (story, mark) = Story::with_mark(&self.0.record(), servers, &finding);
+        (story, mark.unwrap())
     }
 }
 
@@ -93,8 +93,8 @@ fn two_entries_that_were_both_committed_properly_get_no_guess() {
     let mut run = Run::default();
     run.commits(0, 2, 1, 7);
     run.commits(1, 2, 2, 8);
-    let (story, origin) = run.explain(3, 1);
-    assert_eq!((story.hint, &*origin.label), (None, "unknown; the servers have no `View`"));
+    let (story, mark) = run.explain(3, 1);
+    assert_eq!((story.hint, &*mark.label), (None, "unknown; the servers have no `View`"));
 }
 
 #[test]
@@ -107,8 +107,8 @@ fn an_acknowledgment_from_an_earlier_term_leads_to_the_section_that_won_the_elec
     run.sends((0, 2), 4, (4, 7), true);
     run.applies(0, 7);
     run.applies(1, 6);
-    let (story, origin) = run.explain(5, 1);
-    assert_eq!(origin.event, Some(won));
+    let (story, mark) = run.explain(5, 1);
+    assert_eq!(mark.event, Some(won));
     assert!(story.hint.is_some_and(|hint| hint.contains("match indexes")));
 }
 
@@ -188,8 +188,8 @@ fn without_digests_it_is_unknown_which_entry_was_committed_properly() {
     run.applies(1, 8);
     run.0.add(2, "probe", 0, &[("lacks", "entry".into()), ("index", 1_u64.into())]);
     run.0.0.iter_mut().for_each(|event| event.fields.retain(|(name, _)| !name.starts_with("digest")));
-    let (story, origin) = run.explain(3, 1);
-    assert_eq!(origin, Origin::unknown(None));
+    let (story, mark) = run.explain(3, 1);
+    assert_eq!(mark, Mark::unknown(None));
     assert_eq!(story.hint, None);
 }
 

@@ -61,7 +61,7 @@ fn two_leaders_of_a_term_are_shown_with_their_votes() {
 }
 
 /// Returns the origin when S0, which has no view, leads with the votes of `voters`. Three of six servers are members.
-fn origin_among_members(voters: &[u32]) -> Origin {
+fn origin_among_members(voters: &[u32]) -> Mark {
     let mut written = Written::default();
     written.add(0, "membership", 0, &numbers([("server", 0), ("first_members", 3)]));
     let fields = [("term", 2_u64.into()), ("granted", true.into())];
@@ -75,7 +75,7 @@ fn origin_among_members(voters: &[u32]) -> Origin {
     }
     written.message("send", (0, 1), ("AppendEntries", "request", 9), 0, &fields);
     written.add(0, "fail", 0, &[("provided", Value::List(Vec::new()))]);
-    Story::with_origin(&written.record(), 6, &finding(Code::TwoLeaders, 0).term(2)).1.unwrap()
+    Story::with_mark(&written.record(), 6, &finding(Code::TwoLeaders, 0).term(2)).1.unwrap()
 }
 
 #[test]

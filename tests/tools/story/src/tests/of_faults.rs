@@ -390,7 +390,7 @@ fn a_vote_in_an_earlier_first_view_counts_as_published() {
 }
 
 /// Explains a shrunk run in which S0 loses replies, adopts the term of a reply without a save, and then denies a vote.
-fn unsaved_term_of_a_reply() -> (Story, Option<Origin>) {
+fn unsaved_term_of_a_reply() -> (Story, Option<Mark>) {
     let mut written = shrunk();
     loses_reply(&mut written, "AppendEntries", "lost");
     let term = numbers([("term", 84)]);
@@ -407,7 +407,7 @@ fn unsaved_term_of_a_reply() -> (Story, Option<Origin>) {
     let sent = written.message("send", (0, 2), ("RequestVote", "reply", 2), request, &fields);
     written.add(0, "violation", sent, &[("provided", Value::List(Vec::new()))]);
     written.0[sent as usize].at = Duration::from_millis(sent);
-    Story::with_origin(&written.record(), 3, &finding(Code::TermNotSaved, 0).term(84))
+    Story::with_mark(&written.record(), 3, &finding(Code::TermNotSaved, 0).term(84))
 }
 
 #[test]

@@ -123,11 +123,11 @@ fn slow_applier() -> RaftRun {
 }
 
 /// Ends a run with a timeout of a wait that began after 60 ms. Returns the account's lines and the mark.
-fn account(mut run: RaftRun) -> (Vec<String>, Option<Origin>) {
+fn account(mut run: RaftRun) -> (Vec<String>, Option<Mark>) {
     run.written.add(0, "violation", 0, &[("provided", Value::List(Vec::new()))]);
     let finding = Finding::new(Code::NoProgress).by_omission().waited_since(Duration::from_millis(60));
-    let (_, origin, account) = Story::for_report(&mut run.record(), 3, &finding);
-    (account.map(|account| account.lines).unwrap_or_default(), origin)
+    let (_, mark, account) = Story::for_report(&mut run.record(), 3, &finding);
+    (account.map(|account| account.lines).unwrap_or_default(), mark)
 }
 
 #[test]
@@ -136,14 +136,14 @@ fn a_timeout_is_charged_to_the_wait_of_the_server_that_is_behind() {
     for peer in [0_u64, 1] {
         run.written.add(0, "cut", 0, &numbers([("from", 2), ("to", peer)]));
     }
-    let (lines, origin) = account(run);
+    let (lines, mark) = account(run);
     let expected = [
         "S1 is behind: its applied index moves from 1 to 8 in 0.714s, 9.8 a second",
         "for 99% of the time, entry 10 is known to be committed, but not applied",
         "97%: `work` of S1 sleeps, 8 times (raft/src/apply.rs:7)",
     ];
     assert_eq!(lines, expected);
-    assert_eq!(origin.unwrap().place.unwrap(), "raft/src/apply.rs:7:1");
+    assert_eq!(mark.unwrap().place.unwrap(), "raft/src/apply.rs:7:1");
 }
 
 #[test]
@@ -281,8 +281,8 @@ fn a_sleep_is_marked_only_if_its_thread_does_not_wake_many_times_without_sending
             run.lock(0, "raft/src/reply.rs:3:1");
             (0..sleeps).for_each(|_| run.sleep(0, "raft/src/motor.rs:9:1", 100 / sleeps));
         }
-        let origin = account(run).1.unwrap();
-        (origin.place.unwrap(), origin.label)
+        let mark = account(run).1.unwrap();
+        (mark.place.unwrap(), mark.label)
     };
     assert_eq!(mark(2).0, "raft/src/motor.rs:9:1");
     let label = "after this, S0 sends S1 nothing for 111 ms, although `work` wakes 10 times";

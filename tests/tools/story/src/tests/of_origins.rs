@@ -13,9 +13,9 @@ fn a_missing_last_entry_is_traced_to_the_section_behind_a_background_snapshot() 
     run.make_snapshot(0, 1);
     run.written.add(0, "restart", 0, &[]);
     run.restore(0, 1);
-    let (_, origin) = run.explain(0, Code::NotLinearizable);
-    assert_eq!(origin.event, Some(sections[0]));
-    assert_eq!(origin.label, "the snapshot is made here, and the missing write is its last entry, 1");
+    let (_, mark) = run.explain(0, Code::NotLinearizable);
+    assert_eq!(mark.event, Some(sections[0]));
+    assert_eq!(mark.label, "the snapshot is made here, and the missing write is its last entry, 1");
 }
 
 /// Returns a run in which a write passes through snapshots of S0 and then S1, and the section that first restores it.
@@ -34,8 +34,8 @@ fn passed_on() -> (Run, u64) {
 #[test]
 fn a_lost_write_is_followed_through_snapshots_to_the_first_restore() {
     let (run, restore) = passed_on();
-    let (story, origin) = run.explain(0, Code::NotLinearizable);
-    assert_eq!(origin.event, Some(restore));
+    let (story, mark) = run.explain(0, Code::NotLinearizable);
+    assert_eq!(mark.event, Some(restore));
     let lines = [
         "S0's service makes the snapshot that ends with entry 2",
         "S1's service decodes a snapshot that ends with entry 2",
@@ -53,8 +53,8 @@ fn a_server_that_executed_an_entry_before_its_crash_is_not_said_to_know_it_only_
     run.make_snapshot(0, 2);
     run.written.add(0, "restart", 0, &[]);
     let restore = run.restore(0, 2);
-    let (story, origin) = run.explain(0, Code::NotLinearizable);
-    assert_eq!((origin.event, story.beside), (Some(restore), vec![]));
+    let (story, mark) = run.explain(0, Code::NotLinearizable);
+    assert_eq!((mark.event, story.beside), (Some(restore), vec![]));
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn a_snapshot_that_is_never_decoded_is_not_said_to_lose_state() {
 fn a_provided_section_gives_way_to_the_line_that_it_calls() {
     let place = |provided| {
         let (record, finding) = passed_on().0.fail(0, Code::NotLinearizable, provided);
-        Story::with_origin(&record, 2, &finding).1.unwrap().place
+        Story::with_mark(&record, 2, &finding).1.unwrap().place
     };
     assert_eq!(place(&["kvraft/replica/src/apply.rs"]).as_deref(), Some(DECODE));
     assert_eq!(place(&["kvraft/replica/src/apply.rs", "kvraft/src/store.rs"]), None);
@@ -91,8 +91,8 @@ fn the_origin_is_unknown_in_an_old_or_incomplete_record() {
         let (mut record, finding) = passed_on().0.fail(0, Code::NotLinearizable, &[]);
         damage(&mut record);
         assert_eq!(
-            Story::with_origin(&record, 2, &finding).1,
-            Some(Origin::unknown(Some("the record of this run is incomplete")))
+            Story::with_mark(&record, 2, &finding).1,
+            Some(Mark::unknown(Some("the record of this run is incomplete")))
         );
     }
 }
@@ -101,8 +101,8 @@ fn the_origin_is_unknown_in_an_old_or_incomplete_record() {
 fn a_repeated_entry_is_traced_to_its_own_section_in_a_batch() {
     let mut run = Run::default();
     let sections = run.call(0, &[WRITE, WRITE], "done");
-    let (story, origin) = run.explain(0, Code::ExecutedTwice);
-    assert_eq!(origin.event, Some(sections[1]));
+    let (story, mark) = run.explain(0, Code::ExecutedTwice);
+    assert_eq!(mark.event, Some(sections[1]));
     assert_eq!(story.beside, ["entries 1 and 2 contain the same request"]);
     assert_eq!(story.mistake.as_deref(), Some("Twice"));
 }
@@ -125,8 +125,8 @@ fn a_command_that_is_decoded_before_the_lock_belongs_to_the_next_section() {
 fn neither_side_is_blamed_if_the_attempts_differ() {
     let mut run = Run::default();
     run.call(0, &[WRITE, OTHER], "done");
-    let (story, origin) = run.explain(0, Code::ExecutedTwice);
-    assert_eq!(origin.place, None);
+    let (story, mark) = run.explain(0, Code::ExecutedTwice);
+    assert_eq!(mark.place, None);
     assert!(story.hint.is_some_and(|hint| hint.contains("clerk") && hint.contains("service")));
 }
 
@@ -144,10 +144,10 @@ fn a_snapshot_is_blamed_only_if_the_reader_restored_it_between_the_two_entries()
         run.answer(0, arrivals[1], "done");
         let restore = run.install(1, snapshot);
         run.apply(1, &[1, 2][snapshot as usize..]);
-        let (story, origin) = run.explain(reader, Code::ExecutedTwice);
-        assert_eq!(story.hint.unwrap().contains("snapshot"), origin.event == Some(restore));
-        assert_eq!(story.mistake.as_deref() == Some("TwiceBesideSnapshot"), origin.event == Some(restore));
-        origin.event == Some(restore)
+        let (story, mark) = run.explain(reader, Code::ExecutedTwice);
+        assert_eq!(story.hint.unwrap().contains("snapshot"), mark.event == Some(restore));
+        assert_eq!(story.mistake.as_deref() == Some("TwiceBesideSnapshot"), mark.event == Some(restore));
+        mark.event == Some(restore)
     };
     assert!(is_blamed(1, 1));
     assert!(!is_blamed(2, 1), "it covers both entries");
@@ -165,7 +165,7 @@ fn a_narrated_reply_is_traced_like_the_result_of_a_call() {
         reply.at
     });
     let finding = Finding::new(Code::FrozenShardServed).evidence(moments).wrong(WrongFact::Reply(moments[1]));
-    assert_eq!(Story::with_origin(&record, 2, &finding).1.unwrap().event, Some(passed_on().1));
+    assert_eq!(Story::with_mark(&record, 2, &finding).1.unwrap().event, Some(passed_on().1));
 }
 
 #[test]
@@ -177,7 +177,7 @@ fn a_wrong_view_is_the_origin_only_on_a_server_that_the_finding_involves() {
         written.add(0, "fail", 0, &[("provided", Value::List(Vec::new()))]);
         let finding = Finding::of(Code::CommitOfOtherEntry, 0_u32, Duration::from_secs(1)).peer(S1).index(1);
         assert_eq!(
-            Story::with_origin(&written.record(), 3, &finding).1.unwrap().place.is_some(),
+            Story::with_mark(&written.record(), 3, &finding).1.unwrap().place.is_some(),
             is_involved,
             "S{server}"
         );
@@ -201,6 +201,6 @@ fn a_message_storm_is_marked_at_the_line_that_sends_the_most() {
         written.message("send", (0, 1), ("AppendEntries", "request", call), 0, &[("site", line.into())]);
     }
     written.add(0, "violation", 0, &[("provided", Value::List(Vec::new()))]);
-    let origin = Story::with_origin(&written.record(), 3, &Finding::new(Code::MessageStorm)).1;
-    assert_eq!(origin.and_then(|origin| origin.place).as_deref(), Some("raft/src/a.rs:1:1"));
+    let mark = Story::with_mark(&written.record(), 3, &Finding::new(Code::MessageStorm)).1;
+    assert_eq!(mark.and_then(|mark| mark.place).as_deref(), Some("raft/src/a.rs:1:1"));
 }

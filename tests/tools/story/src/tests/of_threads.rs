@@ -13,7 +13,7 @@ fn story(names: &'static [&str], body: fn(usize, &[Mutex<bool>; 3])) -> Story {
     explained(names, body).0
 }
 
-fn explained(names: &'static [&str], body: fn(usize, &[Mutex<bool>; 3])) -> (Story, Option<Origin>) {
+fn explained(names: &'static [&str], body: fn(usize, &[Mutex<bool>; 3])) -> (Story, Option<Mark>) {
     let outcome = simulate(Config { lock_order: true, ..Config::seed(1).record(true) }, move || {
         grading::events::follow_values();
         let (node, locks) = (Node::new("S0"), Arc::new([false; 3].map(Mutex::new)));
@@ -27,7 +27,7 @@ fn explained(names: &'static [&str], body: fn(usize, &[Mutex<bool>; 3])) -> (Sto
         let threads: Vec<_> = names.iter().enumerate().map(spawn).collect();
         threads.into_iter().for_each(|thread| _ = thread.join());
     });
-    Story::with_origin(&outcome.record, 1, &Finding::from_failure(&outcome.result.expect_err("it is wrong")))
+    Story::with_mark(&outcome.record, 1, &Finding::from_failure(&outcome.result.expect_err("it is wrong")))
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn three_locks_in_a_circle_have_names_and_moments() {
 
 #[test]
 fn threads_that_do_wait_for_each_other_have_their_circle() {
-    let (story, origin) = explained(&["a", "b"], |nth, locks| {
+    let (story, mark) = explained(&["a", "b"], |nth, locks| {
         let _own = locks[nth].lock();
         while labsim::elapsed() < Duration::from_millis(21 + nth as u64) {
             thread::yield_now();
@@ -57,7 +57,11 @@ fn threads_that_do_wait_for_each_other_have_their_circle() {
         facts(&story),
         ["`a` of S0 holds lock A and waits for lock B", "`b` of S0 holds lock B and waits for lock A"]
     );
-    assert_eq!(origin, None, "the mark stays in the cycle, although the main thread waits too");
+    assert_eq!(
+        mark.unwrap().kind,
+        crate::MarkKind::Reported,
+        "the mark stays in the cycle, although the main thread waits too"
+    );
     let [held, wanted] = &story.lock_orders[0].locks;
     assert!(held.place.starts_with(file!()) && held.place != wanted.place, "{story:?}");
 }

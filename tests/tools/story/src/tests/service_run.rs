@@ -163,9 +163,9 @@ impl Run {
         (record, Finding::new(code).evidence(moments).wrong(WrongFact::Reply(moments[0])))
     }
 
-    pub(super) fn explain(self, server: u32, code: Code) -> (Story, Origin) {
+    pub(super) fn explain(self, server: u32, code: Code) -> (Story, Mark) {
         let (record, finding) = self.fail(server, code, &[]);
-        let (story, origin) = Story::with_origin(&record, 2, &finding);
-        (story, origin.unwrap())
+        let (story, mark) = Story::with_mark(&record, 2, &finding);
+        (story, mark.unwrap())
     }
 }

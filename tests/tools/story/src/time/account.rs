@@ -16,7 +16,7 @@ use super::tally::{Silence, Tally};
 use crate::events::What;
 use crate::events::descriptions::{millis, seconds};
 use crate::facts::{Awaited, Run};
-use crate::{Origin, grouped};
+use crate::{Mark, grouped};
 
 /// The most waits that an account lists.
 const SHARES_MAX: usize = 3;
@@ -39,7 +39,7 @@ pub struct TimeAccount {
 pub(crate) struct Measurement {
     pub(crate) account: TimeAccount,
     /// The line of the largest wait, if that is the student's and large enough.
-    pub(crate) mark: Option<Origin>,
+    pub(crate) mark: Option<Mark>,
     /// True if the account shows that the run's elections were justified.
     pub(crate) excuses_elections: bool,
     /// True if the network's share is as large as a share that would be marked. The number of round trips then matters.
@@ -117,7 +117,7 @@ impl TimeAccount {
                 return mark_of_silences(run, &share.silences);
             }
             let label = format!("{}% of the time goes to this wait", percent(share.time));
-            Some(Origin::start(place, label, Some(share.cause.event()?.number)))
+            Some(Mark::at(place, label, share.cause.event()?.number))
         });
 
         let has_several_groups = run.topology.groups.iter().filter(|group| group.is_raft).count() > 1;
@@ -138,7 +138,7 @@ impl TimeAccount {
 }
 
 /// Marks the critical section after which a leader is silent for the longest time in total.
-fn mark_of_silences<'a>(run: &Run<'a>, silences: &[Silence<'a>]) -> Option<Origin> {
+fn mark_of_silences<'a>(run: &Run<'a>, silences: &[Silence<'a>]) -> Option<Mark> {
     let sections = silences.iter().filter_map(|it| Some((run.section_for(it.after, it.send)?, it)));
     let by_line = grouped(sections.map(|(section, silence)| (section.place(), (section, silence))));
     let alike = by_line.into_values().max_by_key(|all| all.iter().map(|(_, it)| it.time()).sum::<Duration>())?;
@@ -148,5 +148,5 @@ fn mark_of_silences<'a>(run: &Run<'a>, silences: &[Silence<'a>]) -> Option<Origi
     let [leader, follower] = [run.trace.actor(send), run.trace.name(send.sent()?.to)];
     let silence = format!("{leader} sends {follower} nothing for {}", millis(send.at - section.at));
     let label = format!("after this, {silence}, although `{}` wakes {wakes} times", run.trace.thread_name(waits[0].0));
-    Some(Origin::start(run.own_place(section)?, label, Some(section.number)))
+    Some(Mark::at(run.own_place(section)?, label, section.number))
 }

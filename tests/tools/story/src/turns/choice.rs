@@ -13,7 +13,7 @@ use crate::events::What::{
 };
 use crate::events::{Body, Event, Key, Trace, Wait, topology};
 use crate::facts::{Model, Run};
-use crate::{Origin, Story};
+use crate::{Mark, MarkKind, Story};
 
 /// The most turns that are added only because they are the latest of their kind.
 const LATEST_TURNS_MAX: usize = 8;
@@ -27,16 +27,16 @@ struct Chooser<'a> {
 }
 
 impl Turns<'_> {
-    /// Chooses the turns behind `finding`, whose report has this `story` and marks this `origin`. The test has started
+    /// Chooses the turns behind `finding`, whose report has this `story` and this `mark`. The test has started
     /// with this number of `servers`.
-    pub fn of_failure(&self, servers: usize, finding: &Finding, story: &Story, origin: Option<&Origin>) -> Choice {
+    pub fn of_failure(&self, servers: usize, finding: &Finding, story: &Story, mark: Option<&Mark>) -> Choice {
         let trace = &self.trace;
         let model = Model::new(trace, topology(self.record, servers));
         let Some(run) = Run::new(&model, finding) else { return Choice::default() };
         let mut chooser = Chooser { turns: self, trace, marked: None, chosen: Choice::default() };
 
         let steps = Vec::from_iter(story.steps.iter().filter_map(|step| trace.event(step.event)));
-        let marked = chooser.marked_event(&run, origin, &steps);
+        let marked = mark.and_then(|mark| trace.event(mark.event?));
         chooser.marked = marked;
         if let Some(marked) = marked {
             chooser.add_with_calls(&run, marked, Relevance::Marked);
@@ -47,7 +47,7 @@ impl Turns<'_> {
         {
             chooser.add(earlier, Relevance::Marked);
         }
-        let has_stopped = origin.is_some_and(|it| [Origin::LAST_REQUEST, Origin::LAST_INPUT].contains(&&*it.label));
+        let has_stopped = mark.is_some_and(|mark| matches!(mark.kind, MarkKind::LastRequest | MarkKind::Exit));
         if let Some(marked) = marked.filter(|_| has_stopped) {
             chooser.add_last_turn(&run, marked);
         }
@@ -83,22 +83,6 @@ impl Turns<'_> {
 }
 
 impl<'a> Chooser<'a> {
-    /// Returns an event of the turn that the report marks. If only the place is known, the story's `steps` are preferred.
-    fn marked_event(&self, run: &Run<'a>, origin: Option<&Origin>, steps: &[Event<'a>]) -> Option<Event<'a>> {
-        let place = origin.map_or(&run.finding.place, |origin| &origin.place).as_deref()?;
-        let is_there =
-            |event: &Event<'_>| event.place() == Some(place) && run.server().is_none_or(|it| event.node == Some(it));
-        let cited = || steps.iter().rev().flat_map(|step| [*step].into_iter().chain(self.start_of_turn(step)));
-        match origin.and_then(|origin| origin.event) {
-            Some(event) => run.trace.event(event),
-            // A finding may blame an earlier critical section rather than the running thread.
-            None if origin.is_none() && run.finding.thread.as_deref() == Some(self.trace.thread_name(run.end)) => {
-                Some(run.end)
-            }
-            None => cited().find(is_there).or_else(|| run.before.iter().rfind(is_there)),
-        }
-    }
-
     /// Adds the last whole turn of the thread of `marked`, if that is a later one.
     fn add_last_turn(&mut self, run: &Run<'a>, marked: Event<'a>) {
         let mut later = self.trace.of_thread(marked.thread, marked.number..run.end.number).rev();

@@ -36,7 +36,10 @@ impl<'a> Turns<'a> {
             let put = follow_channels(&mut queues, event, previous).filter(|_| self.trace.is_complete());
             let Some(moment) = self.moment(event) else { continue };
 
-            let cause = self.cause_in(event).or_else(|| self.cause_before(moment, previous?));
+            let cause = self.cause_in(event).or_else(|| self.call_before(moment, previous?));
+            let wake_up = previous.filter(|_| cause.is_none()).and_then(|previous| self.wake_up(moment, previous));
+            let is_wake_up = wake_up.is_some();
+            let cause = cause.or(wake_up);
             let source = match event.what {
                 Deliver(it) if it.is_request => self.trace.cause(event).zip(Some(Carrier::Request(it.call))),
                 Deliver(it) => self.trace.cause(event).zip(Some(Carrier::Reply(it.call))),
@@ -48,7 +51,7 @@ impl<'a> Turns<'a> {
             let source = source.and_then(|(event, carrier)| Some(Source { moment: self.moment(event)?, carrier }));
             // A receipt without a source still keeps a value from being attributed to an earlier one.
             if cause.is_some() || matches!(event.what, Flow(Load)) {
-                inputs.push(Input { moment, cause, source });
+                inputs.push(Input { moment, cause, is_wake_up, source });
             }
         }
         inputs
@@ -83,15 +86,20 @@ impl<'a> Turns<'a> {
         })
     }
 
-    /// Describes why a turn runs, if it begins at `moment`, and the thread's `previous` event tells why.
-    fn cause_before(&self, moment: Moment, previous: Event<'_>) -> Option<String> {
-        let earlier = self.moment(previous).filter(|earlier| earlier.turn != moment.turn)?;
-        let is_next = earlier.turn.waits.wrapping_add(1) == moment.turn.waits;
+    /// Describes the test's call, if the thread's `previous` event announces one and its turn begins at `moment`.
+    fn call_before(&self, moment: Moment, previous: Event<'_>) -> Option<String> {
+        self.moment(previous).filter(|earlier| earlier.turn.waits.wrapping_add(1) == moment.turn.waits)?;
         match previous.what {
-            Call { command, .. } if is_next => Some(format!("calls `start` with `{}`", quote(command, None))),
-            Kill if is_next => Some("calls `kill`".to_owned()),
-            _ => Some(format!("is woken by `{}`", self.trace.thread_name(self.trace.linked(previous, Key::WOKEN_BY)?))),
+            Call { command, .. } => Some(format!("calls `start` with `{}`", quote(command, None))),
+            Kill => Some("calls `kill`".to_owned()),
+            _ => None,
         }
+    }
+
+    /// Names the thread that has ended the wait in `previous`, if a new turn begins at `moment`.
+    fn wake_up(&self, moment: Moment, previous: Event<'_>) -> Option<String> {
+        self.moment(previous).filter(|earlier| earlier.turn != moment.turn)?;
+        Some(format!("is woken by `{}`", self.trace.thread_name(self.trace.linked(previous, Key::WOKEN_BY)?)))
     }
 }
 

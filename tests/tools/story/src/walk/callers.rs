@@ -6,7 +6,7 @@
 use grading::check::Code;
 
 use super::{Hop, Walk, Weight, back};
-use crate::Origin;
+use crate::Mark;
 use crate::events::What::{self, Boot, Restart};
 use crate::events::{Action, Event, Key};
 
@@ -61,7 +61,7 @@ impl<'a> Walk<'a> {
         match self.run.section_before(send) {
             Some(section) if send.at == self.run.end.at && section.thread == send.thread => Some(Hop::AsReported),
             Some(section) => self.mark(section, "the last critical section before the request is sent"),
-            None => Some(Hop::Stop(Origin::unknown(None))),
+            None => Some(Hop::Stop(Mark::unknown(None))),
         }
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use raft_interface::Index;
 
 use super::{Hop, Walk, Weight, back};
-use crate::Origin;
+use crate::Mark;
 use crate::events::What::{Apply, Deliver, Flow, Probe, Restart, Send, Timer};
 use crate::events::descriptions::seconds;
 use crate::events::{Action, Event, Key, Message, Promise};
@@ -30,7 +30,7 @@ impl<'a> Walk<'a> {
             }
         }
         if !is_decided {
-            return Some(Hop::Stop(Origin::unknown(None)));
+            return Some(Hop::Stop(Mark::unknown(None)));
         }
 
         // Both entries were committed properly, so a leader was elected without the first one.
@@ -45,7 +45,7 @@ impl<'a> Walk<'a> {
         match self.run.before.iter().find(is!(Probe { lacks: Some(Promise::Entry(lacking)) } if lacking >= index)) {
             Some(probe) => back(Self::behind_disk, probe),
             // Almost any bug can lead here, so a list of suspects would mislead.
-            None => Some(Hop::Stop(Origin::unknown((!self.run.has_views()).then_some("the servers have no `View`")))),
+            None => Some(Hop::Stop(Mark::unknown((!self.run.has_views()).then_some("the servers have no `View`")))),
         }
     }
 
@@ -232,5 +232,5 @@ impl<'a> Walk<'a> {
 
 /// Returns a `Wrong` verdict. If there is no next hop, the walk ends with an unknown origin.
 fn wrong(hop: Option<Hop<'_>>) -> Verdict<Hop<'_>> {
-    Verdict::Wrong(hop.unwrap_or(Hop::Stop(Origin::unknown(None))))
+    Verdict::Wrong(hop.unwrap_or(Hop::Stop(Mark::unknown(None))))
 }

@@ -46,7 +46,7 @@ pub use self::oracle::Judgments;
 pub(crate) use self::subjects::{Subject, is_about_raft};
 use crate::events::{Event, Trace};
 use crate::facts::Run;
-use crate::{Origin, Story};
+use crate::{Mark, Story};
 
 /// The maximum number of hops in a walk. Each hop goes back in time, so only a damaged record reaches this limit.
 const HOPS_MAX: usize = 200;
@@ -59,7 +59,7 @@ type Continuation<'a> = Box<dyn FnOnce(&mut Walk<'a>) -> Option<Hop<'a>> + 'a>;
 enum Hop<'a> {
     /// The code's input was already wrong, so the walk continues from that input.
     Back(Continuation<'a>),
-    Stop(Origin),
+    Stop(Mark),
     /// The walk ends at the location that the finding already reports.
     AsReported,
 }
@@ -81,24 +81,24 @@ impl<'a> Walk<'a> {
     }
 
     /// Follows the finding to its origin. Returns `None` if its own location is the best place to start.
-    pub(crate) fn find_origin(&mut self) -> Option<Origin> {
+    pub(crate) fn find_mark(&mut self) -> Option<Mark> {
         let is_safety = self.run.finding.class() == Class::Safety;
         let reported = self.run.finding.place.as_deref();
         let mut hop = self.start();
         for _ in 0..HOPS_MAX {
             hop = match hop {
                 Some(Hop::Back(_)) if !self.run.is_traceable() => {
-                    return is_safety.then(|| Origin::unknown(Some("the record of this run is incomplete")));
+                    return is_safety.then(|| Mark::unknown(Some("the record of this run is incomplete")));
                 }
                 Some(Hop::Back(examine)) => examine(self),
-                Some(Hop::Stop(origin)) if origin.place.as_deref().is_none_or(|place| self.run.is_own(place)) => {
-                    return Some(origin);
+                Some(Hop::Stop(mark)) if mark.place.as_deref().is_none_or(|place| self.run.is_own(place)) => {
+                    return Some(mark);
                 }
                 Some(Hop::AsReported) if reported.is_some_and(|it| self.run.is_own(it)) => return None,
                 _ => break,
             };
         }
-        is_safety.then(|| Origin::unknown(None))
+        is_safety.then(|| Mark::unknown(None))
     }
 
     /// Ends the walk at the location of `event`, with `label` as its description. Returns `None` for provided code.
@@ -107,7 +107,7 @@ impl<'a> Walk<'a> {
     }
 
     fn mark_line(&self, event: Event<'_>, place: &str, label: impl Into<String>) -> Option<Hop<'a>> {
-        self.run.is_own(place).then(|| Hop::Stop(Origin::start(place, label, Some(event.number))))
+        self.run.is_own(place).then(|| Hop::Stop(Mark::at(place, label, event.number)))
     }
 
     /// Ends the walk at the critical section that handled a request. If there is none, the hint names the handler.
@@ -120,7 +120,7 @@ impl<'a> Walk<'a> {
     /// Ends the walk without a location, and sets the hint that the bug may be in `code`.
     fn suspect(&mut self, code: &str) -> Option<Hop<'a>> {
         self.guess(format!("the bug may be in {code}"));
-        Some(Hop::Stop(Origin::unknown(None)))
+        Some(Hop::Stop(Mark::unknown(None)))
     }
 
     /// Sets the story's hint unless it already has one, because the first guess is the most specific.

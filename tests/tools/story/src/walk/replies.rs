@@ -7,11 +7,11 @@ use grading::check::Rule;
 
 use super::service_state::ServiceState;
 use super::{Hop, Walk, Weight, back};
-use crate::Origin;
 use crate::events::What::{Crash, Restart, Write};
 use crate::events::sentences::entry;
 use crate::events::{Ending, Event};
 use crate::facts::{ClientCall, Verdict};
+use crate::{Mark, MarkKind};
 
 const BEFORE_REPLY: &str = "the last recorded step before the wrong reply";
 
@@ -57,7 +57,11 @@ impl<'a> Walk<'a> {
             // Mark the request's handler, because the finding may point to other code that saved the state or replied.
             let section = run.section_handling(request)?;
             let is_reported = section.place() == run.finding.place.as_deref();
-            return if is_reported { Some(Hop::AsReported) } else { self.mark(section, Origin::SECTION) };
+            if is_reported {
+                return Some(Hop::AsReported);
+            }
+            let mark = Mark::at(section.place().filter(|place| run.is_own(place))?, Mark::SECTION, section.number);
+            return Some(Hop::Stop(mark.of_kind(MarkKind::Section)));
         }
 
         let mut earlier = self.cited_replies();
@@ -135,7 +139,7 @@ impl<'a> Walk<'a> {
             let line = send.and_then(|send| run.stack_of(send).first().copied());
             let stop = line.and_then(|(event, line)| self.mark_line(event, line, "one call sends different requests"));
             let why = "the call's requests in the log differ from each other";
-            return stop.or(Some(Hop::Stop(Origin::unknown(Some(why)))));
+            return stop.or(Some(Hop::Stop(Mark::unknown(Some(why)))));
         }
 
         let is_in_group = |reply: &Event<'_>| run.group_of(reply) == run.group_of(last);
@@ -151,7 +155,7 @@ impl<'a> Walk<'a> {
         later.retain(|reply| reply.number != earlier.reply.number);
         if !is_in_group(&wrong.reply) || !later.is_empty() {
             later.iter().for_each(|reply| self.show(Weight::Path, run.trace.request_for(reply)));
-            return Some(Hop::Stop(Origin::unknown(None)));
+            return Some(Hop::Stop(Mark::unknown(None)));
         }
         let effect = entries.into_iter().find(is_in_group)?;
         let index = effect.entry()?.index;

@@ -7,7 +7,7 @@ use grading::check::Rule;
 use raft_interface::Index;
 
 use super::{Hop, Walk, Weight, back};
-use crate::Origin;
+use crate::Mark;
 use crate::events::Action::{Decode, Encode};
 use crate::events::What::{Flow, Invoke};
 use crate::events::{Event, Key};
@@ -139,7 +139,7 @@ impl<'a> Walk<'a> {
                 let entries = if is_one { &format!("entry {index}") } else { "the entries of both calls" };
                 self.mark(read, format!("the service handles {entries} here"))
             }
-            _ => Some(Hop::Stop(Origin::unknown(None))),
+            _ => Some(Hop::Stop(Mark::unknown(None))),
         }
     }
 

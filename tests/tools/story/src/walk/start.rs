@@ -9,10 +9,10 @@ use grading::check::{Blame, Class, Code, Kind, WrongFact};
 use raft_interface::Index;
 
 use super::{Hop, Walk, back};
-use crate::Origin;
 use crate::events::Event;
 use crate::events::What::{self, Apply, Boot, Installed, Restart};
 use crate::events::descriptions::seconds;
+use crate::{Mark, MarkKind};
 
 impl<'a> Walk<'a> {
     pub(super) fn start(&mut self) -> Option<Hop<'a>> {
@@ -22,7 +22,7 @@ impl<'a> Walk<'a> {
             return back(Self::behind_view, mismatch);
         }
         if let Some(blame) = &finding.blame {
-            return self.known_origin(blame);
+            return self.known_mark(blame);
         }
         if let Some(fact) = &finding.wrong_fact {
             return self.named(**fact);
@@ -41,13 +41,13 @@ impl<'a> Walk<'a> {
     }
 
     /// Ends the walk at the location that the check itself has blamed, or with its hint if it names no location.
-    fn known_origin(&mut self, blame: &Blame) -> Option<Hop<'a>> {
+    fn known_mark(&mut self, blame: &Blame) -> Option<Hop<'a>> {
         match (blame.at, &blame.place) {
             (Some(at), _) => self.narrations(at).find_map(|event| self.mark(event, &blame.label)),
-            (None, Some(place)) => Some(Hop::Stop(Origin::start(place, &blame.label, None))),
+            (None, Some(place)) => Some(Hop::Stop(Mark::named(MarkKind::Blamed, place, &blame.label))),
             (None, None) => {
                 self.guess(self.run.finding.guess.as_ref().unwrap_or(&blame.label));
-                Some(Hop::Stop(Origin::unknown(None)))
+                Some(Hop::Stop(Mark::unknown(None)))
             }
         }
     }

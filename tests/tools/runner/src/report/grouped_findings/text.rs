@@ -7,13 +7,14 @@ use std::collections::BTreeSet;
 
 use grading::check::{Class, CodeDefinition, Finding};
 use grading::watch::Strictness;
+use plumbing::place::Place;
 
 use super::{Bug, Bugs, Occurrence};
 use crate::report::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, wrapped};
 use crate::report::possible_causes::explanation;
 use crate::report::run_facts::runs_of;
 use crate::report::run_report::report_of;
-use crate::report::source_excerpt::{Excerpt, split_place};
+use crate::report::source_excerpt::Excerpt;
 use crate::report::test_command::test_command;
 use crate::run::{Job, Report, Run};
 
@@ -126,8 +127,8 @@ impl Bug {
         let Occurrence { sentence, place, arguments, flags, .. } = &self.occurrences[0];
         let level = if self.is_warning { "warning" } else { "error" };
         let noticed = if self.class == Class::Safety { "noticed after " } else { "" };
-        let place = place.as_deref().and_then(split_place);
-        let place = place.map_or(String::new(), |(file, line, _)| format!(" ({noticed}{file}:{line})"));
+        let place = place.as_deref().and_then(|place| Place::parse(place).file_and_line());
+        let place = place.map_or(String::new(), |(file, line)| format!(" ({noticed}{file}:{line})"));
         let title = wrapped(&format!("{level}[{}]: {sentence}{place}", self.name), COLUMNS, 2).join("\n");
         format!("{title}\n  = report: cargo lab run {arguments}{flags}\n")
     }
@@ -135,8 +136,8 @@ impl Bug {
     /// Formats a warning briefly, as its code, its source location and the arguments that repeat its run.
     fn line(&self) -> String {
         let Occurrence { place, arguments, .. } = &self.occurrences[0];
-        let place =
-            place.as_deref().and_then(split_place).map_or(String::new(), |(file, line, _)| format!("{file}:{line}, "));
+        let place = place.as_deref().and_then(|place| Place::parse(place).file_and_line());
+        let place = place.map_or(String::new(), |(file, line)| format!("{file}:{line}, "));
         let start = format!("warning[{}]: {place}", self.name);
         if start.len() + arguments.len() <= COLUMNS {
             format!("{start}{arguments}\n")
@@ -167,7 +168,7 @@ impl Bug {
         let is_warning = self.is_warning;
         // Label a marked `lock` call as the start of a critical section. Otherwise the call itself would seem wrong.
         let marks_lock = place.and_then(Excerpt::at).is_some_and(|excerpt| excerpt.marked[1] == "lock");
-        let label = (marks_lock && matches!(source_lines, SourceLines::Marked)).then_some(story::Origin::SECTION);
+        let label = (marks_lock && matches!(source_lines, SourceLines::Marked)).then_some(story::Mark::SECTION);
         Diagnostic { is_warning, code: &self.name, title, place, label, source_lines, notes, ..Diagnostic::default() }
             .render(style)
     }

@@ -4,8 +4,8 @@ use grading::check::{Code, Finding};
 use grading::raft_interface::View;
 use serde::{Deserialize, Serialize};
 
-/// The label suffix for state that a restart lacks. The bug may be in saving the state or in loading it.
-const UNSAVED: &str = ", but a restart would lose the change";
+/// What is missing if a restart lacks some state. The bug may be in saving the state or in loading it.
+const UNSAVED: Option<&str> = Some("a restart would lose the change");
 
 /// A field of a view, or one way in which a field can change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -26,33 +26,32 @@ pub(super) enum Field {
 }
 
 impl Field {
-    /// Returns the field that `finding` is about, and a suffix for the statement's label. The suffix says what is
-    /// missing if the field's new value is not wrong in itself.
+    /// Returns the field that `finding` is about, and what is missing if the field's new value is not wrong in itself.
     #[rustfmt::skip] // The codes of one rule share a line.
-    pub(super) fn of(finding: &Finding) -> Option<(Self, &'static str)> {
+    pub(super) fn of(finding: &Finding) -> Option<(Self, Option<&'static str>)> {
         use Code::*;
         Some(match finding.code {
-            TermFalls => (Self::Term, ""),
-            VoteLeftOver => (Self::Term, ", but the vote remains"),
-            RoleKeptInNewTerm => (Self::Term, ", but the role remains"),
-            TooFewVotes | StaleVotesCounted | TwoLeaders => (Self::Role, ""),
-            NeedlessStepDown | CandidateInOldTerm | CandidateWithoutOwnVote => (Self::Role, ""),
-            VoteForShorterLog | StaleVoteGranted => (Self::Vote, ""),
-            SecondVote | SpareVoteChanged | VoteTakenBack => (Self::GivenVote, ""),
+            TermFalls => (Self::Term, None),
+            VoteLeftOver => (Self::Term, Some("the vote remains")),
+            RoleKeptInNewTerm => (Self::Term, Some("the role remains")),
+            TooFewVotes | StaleVotesCounted | TwoLeaders => (Self::Role, None),
+            NeedlessStepDown | CandidateInOldTerm | CandidateWithoutOwnVote => (Self::Role, None),
+            VoteForShorterLog | StaleVoteGranted => (Self::Vote, None),
+            SecondVote | SpareVoteChanged | VoteTakenBack => (Self::GivenVote, None),
 
-            EntriesRemoved | SuffixDropped | LeaderRemovesEntries => (Self::RemovedEntries, ""),
-            GapAccepted | EntryNotSent | EntryNotOfLeader | CommandStoredDiffers => (Self::AddedEntries, ""),
-            EntriesRenumbered => (Self::AddedEntries, ""),
-            SnapshotIndexFalls | OldSnapshotInstalled | StaleSnapshotInstalled => (Self::Snapshot, ""),
+            EntriesRemoved | SuffixDropped | LeaderRemovesEntries => (Self::RemovedEntries, None),
+            GapAccepted | EntryNotSent | EntryNotOfLeader | CommandStoredDiffers => (Self::AddedEntries, None),
+            EntriesRenumbered => (Self::AddedEntries, None),
+            SnapshotIndexFalls | OldSnapshotInstalled | StaleSnapshotInstalled => (Self::Snapshot, None),
 
             CommitPastLog | FollowerCommitsFirst | CommitAfterGap | CommitOfConflict | CommitOfOtherEntry
             | CommandCommittedDiffers | LeaderCommitsOtherEntry | CommitIndexFalls
             | CommitOfOldTerm | CommitByNextIndex | CommitWithoutMajority | CommitByStaleReplies | CommitUnjustified
-            | CommitNotDurable => (Self::CommitIndex, ""),
-            OwnUnsavedEntryCounted => (Self::CommitIndex, ", but the code that added the entry has not saved it"),
-            AppliedIndexFalls | AppliedPastCommit => (Self::AppliedIndex, ""),
+            | CommitNotDurable => (Self::CommitIndex, None),
+            OwnUnsavedEntryCounted => (Self::CommitIndex, Some("the code that added the entry has not saved it")),
+            AppliedIndexFalls | AppliedPastCommit => (Self::AppliedIndex, None),
             MatchIndexTooHigh | MatchIndexFalls | StaleMatchIndex
-            | CommittedEntriesCounted | UnstoredSnapshotCounted => (Self::MatchIndex(finding.peer?), ""),
+            | CommittedEntriesCounted | UnstoredSnapshotCounted => (Self::MatchIndex(finding.peer?), None),
 
             TermNotSaved => (Self::Term, UNSAVED),
             VoteNotSaved => (Self::Vote, UNSAVED),
@@ -129,7 +128,7 @@ mod tests {
     #[test]
     fn the_mark_of_a_change_that_a_restart_loses_does_not_deny_a_save() {
         for code in [Code::TermNotSaved, Code::VoteNotSaved, Code::EntryNotSaved, Code::SnapshotNotSaved] {
-            assert!(!Field::of(&Finding::new(code)).unwrap().1.contains("save"), "{code}");
+            assert!(!Field::of(&Finding::new(code)).unwrap().1.unwrap().contains("save"), "{code}");
         }
     }
 }

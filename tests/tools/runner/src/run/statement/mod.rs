@@ -22,8 +22,9 @@ use grading::raft_interface::View;
 use grading::student::student;
 use labsim::record::{Event, Record, flow, probe};
 use parking_lot::Mutex;
+use plumbing::place::Place;
 use serde::{Deserialize, Serialize};
-use story::Origin;
+use story::{Mark, MarkKind};
 
 use self::field::Field;
 use self::source::Access;
@@ -34,8 +35,8 @@ use super::sources;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Change {
     field: Field,
-    /// A suffix for the statement's label that says what is missing, if the field's value is not wrong in itself.
-    remark: String,
+    /// What is missing, if the field's value is not wrong in itself.
+    missing: Option<String>,
     /// The number of the event in which the section takes its lock.
     lock_event: u64,
     /// The number of the event that shows the change.
@@ -65,18 +66,17 @@ impl Change {
     /// Finds the change that `finding` is about in the critical section that the report marks for it. `finding` is the
     /// run's failure or one of its warnings.
     pub(crate) fn of(finding: &Finding, report: &Report, record: &Record) -> Option<Self> {
-        let (field, remark) = Field::of(finding)?;
+        let (field, missing) = Field::of(finding)?;
         let is_of_failure = report.run.finding() == Some(finding);
-        let origin = report.origin.as_ref().filter(|_| is_of_failure);
-        let section = origin.map_or(&finding.place, |origin| &origin.place).as_deref()?;
+        let mark = report.mark.as_ref().filter(|_| is_of_failure);
+        let section = mark.map_or(&finding.place, |mark| &mark.place).as_deref()?;
         let is_there = |event: &Event| event.text_of("place") == Some(section);
         let is_lock = |event: &Event| event.kind == flow::KIND && event.text_of("action") == Some("lock");
 
         // Many critical sections start at that line. The marked one is the last that the thread entered before
         // `anchor`.
-        let anchor = match origin {
-            Some(origin) => record.event(origin.event?)?,
-            None if is_of_failure => record.events.iter().rfind(|event| event.kind == "fail")?,
+        let anchor = match mark {
+            Some(mark) => record.event(mark.event?)?,
             None => record.events.iter().find(|event| is_warning_of(event, finding))?,
         };
         let in_thread = || record.events.iter().filter(|event| event.thread == anchor.thread && is_there(event));
@@ -85,7 +85,7 @@ impl Change {
         let change = in_section.take_while(|event| !is_lock(event)).find(|event| event.kind == field.event_kind())?;
         Some(Self {
             field,
-            remark: remark.to_owned(),
+            missing: missing.map(str::to_owned),
             lock_event: lock.number,
             event: change.number,
             at: change.at,
@@ -99,22 +99,24 @@ impl Change {
         self.field.word().filter(|_| self.is_of_failure)
     }
 
+    pub(crate) fn missing(&self) -> Option<&str> {
+        self.missing.as_deref()
+    }
+
     /// Moves the mark of `report` from the critical section of this change to `statement`. The story keeps the lines
     /// that take the lock, because it describes the net effect of a section, to which other statements may contribute.
     pub(crate) fn mark(&self, statement: &Statement, report: &mut Report) {
         report.statement = Some(statement.clone());
         if self.is_of_failure {
-            report.origin = Some(Origin::start(&statement.place, &statement.label, Some(self.event)));
+            let place = Some(statement.place.clone());
+            let label = statement.label.clone();
+            report.mark = Some(Mark { kind: MarkKind::Statement, event: Some(self.event), place, label });
         }
     }
 }
 
 fn is_warning_of(event: &Event, warning: &Finding) -> bool {
     event.kind == "warning" && event.at == warning.at && event.text_of("code") == Some(warning.definition().name())
-}
-
-fn without_column(place: &str) -> &str {
-    place.rsplit_once(':').map_or(place, |(line, _)| line)
 }
 
 /// Collects the views between the writes of one critical section, while a run is repeated.
@@ -153,7 +155,7 @@ impl Probe {
 
     /// Returns the statement that the probe found, or `None` if it is no more informative than the lock call.
     pub(super) fn statement(&self) -> Option<Statement> {
-        let Change { field, remark, at, section, .. } = &self.change;
+        let Change { field, missing, at, section, .. } = &self.change;
         let samples = self.samples.lock();
         let has_diverged = samples.last_at != *at;
         let writers = samples.changes.last().filter(|_| !has_diverged)?;
@@ -165,7 +167,7 @@ impl Probe {
         let file = writer.file().replace('\\', "/");
         let place = format!("{file}:{}:{}", writer.line(), writer.column());
         // A helper with `#[track_caller]` attributes its accesses to the line that calls it.
-        let is_in_lock_line = without_column(&place) == without_column(section);
+        let is_in_lock_line = Place::parse(&place).without_column() == Place::parse(section).without_column();
         if course_config::layout::is_given(&file) || is_in_lock_line {
             return None;
         }
@@ -180,6 +182,7 @@ impl Probe {
             Access::Borrow => "through this borrow",
             Access::Write => "here",
         };
+        let remark = missing.as_ref().map(|missing| format!(", but {missing}")).unwrap_or_default();
         Some(Statement {
             place,
             label: format!("{} {words}{remark}", field.change_in_words()),
