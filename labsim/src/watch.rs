@@ -8,6 +8,7 @@
 
 use std::any::{Any, TypeId};
 use std::fmt;
+use std::panic::Location;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -16,6 +17,7 @@ use crate::base::execution_mode::{Mode, mode};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::NodeId;
 use crate::sim::{self, Core};
+use crate::thread::ThreadId;
 use crate::world::watchers::Listener;
 use crate::{dispatch, real};
 
@@ -91,8 +93,19 @@ pub fn subscribe_outside<V: 'static>(mut listener: impl FnMut(&V) + Send + 'stat
 
 /// Publishes the result of the closure `value` to all listeners that have subscribed to its type. Use this for values
 /// that are not protected by a `Mutex::observed`, which publishes on every unlock. This is not a simulator operation.
+///
+/// If a listener pauses or crashes the caller's node, that takes effect once all listeners have returned.
+#[track_caller]
 pub fn publish<V: 'static>(value: impl FnOnce() -> V) {
-    Watch::of_current_node().publish(value);
+    let place = Location::caller();
+    let publish = || Watch::of_current_node().publish(value);
+    match mode() {
+        Mode::Simulated => sim::with(|core| {
+            core.observe(publish);
+            core.settle_observed(place);
+        }),
+        Mode::Real | Mode::Outside => real::observe(publish),
+    }
 }
 
 fn entry<V: 'static>(mut listener: impl FnMut(&Seen, Option<NodeId>, &V) + Send + 'static) -> (TypeId, Listener) {
@@ -197,6 +210,14 @@ pub fn is_lock_held_on(node: NodeId) -> Option<bool> {
     dispatch::in_simulation(|core| core.is_lock_held_on(node))
 }
 
+/// Returns whether `thread` is waiting for a message, a notification or a timer. Returns `None` outside a simulation.
+/// This is not a simulator operation.
+#[doc(hidden)]
+pub fn awaits_input(thread: ThreadId) -> Option<bool> {
+    let serial = thread.serial()?;
+    dispatch::in_simulation(|core| core.awaits_input(serial))
+}
+
 /// Installs a callback that decides whether a [`Hazard`], such as blocking while holding a lock, fails the run.
 /// `listener` returns true to tolerate the hazard, or false to fail the run as usual. Does nothing on OS threads, where
 /// hazards are not detected.
@@ -230,7 +251,7 @@ pub fn tolerate(listener: impl FnMut(&Hazard) -> bool + 'static) {
 /// Panics if called outside `simulate` or `run_real`.
 #[track_caller]
 pub fn fail(message: impl Into<String>, payload: impl Any + Send) {
-    let place = std::panic::Location::caller();
+    let place = Location::caller();
     if dispatch::is_dying() {
         return; // Ignore failures raised by a killed thread's destructors.
     }

@@ -178,6 +178,17 @@ impl Core {
         !self.must_not_switch() && !self.is_unwinding()
     }
 
+    /// Returns true if the thread with this serial number has nothing to do until it gets an input, or has exited.
+    pub(crate) fn awaits_input(&self, serial: u32) -> bool {
+        use super::slot::{Status, WaitKind::*};
+        let table = self.threads.borrow();
+        let thread = table.slots.iter().find(|thread| thread.serial == serial && thread.status != Status::Free);
+        thread.is_none_or(|thread| {
+            thread.status == Status::Waiting
+                && matches!(thread.why, Receive | Select | Condvar | Condition | Sleep | Park)
+        })
+    }
+
     /// Runs an observer callback, preventing thread switches until it returns.
     pub(crate) fn observe<R>(&self, observer: impl FnOnce() -> R) -> R {
         let outer = self.running.is_observing.replace(true);
@@ -185,7 +196,7 @@ impl Core {
         observer()
     }
 
-    /// Applies the effects of a lock's observer callback after the lock is released. If the callback has failed the
+    /// Applies the effects of an observer callback, after any lock that it observes is released. If the callback has failed the
     /// run, or has crashed or paused a node, the running thread stops or is suspended here.
     pub(crate) fn settle_observed(&self, place: CallSite) {
         if self.must_not_switch() {

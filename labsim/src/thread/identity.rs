@@ -47,6 +47,13 @@ enum Id {
     Machine(std::thread::ThreadId),
 }
 
+impl ThreadId {
+    /// Returns the serial number of a simulated thread.
+    pub(crate) fn serial(self) -> Option<u32> {
+        if let Id::Simulated(serial) = self.0 { Some(serial) } else { None }
+    }
+}
+
 impl fmt::Debug for ThreadId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {

@@ -208,6 +208,25 @@ fn every_listener_hears_its_own_type_and_only_that() {
 }
 
 #[test]
+fn a_listener_can_pause_a_node_that_publishes_without_a_lock() {
+    run(1, || {
+        let (_, heard) = observed();
+        let paused = Node::new("S0");
+        watch::subscribe(move |_, number: &u32| {
+            if *number == 1 {
+                paused.pause();
+            }
+        });
+        let publisher = paused.spawn("loop", || (1..3).for_each(|number: u32| watch::publish(|| number)));
+        thread::sleep(MS);
+        watch::publish(|| 7_u32);
+        paused.resume();
+        publisher.join().unwrap();
+        assert_eq!(*heard.lock().unwrap(), [1, 7, 2]);
+    });
+}
+
+#[test]
 fn a_view_without_listeners_is_not_made() {
     run(1, || {
         let lock = Mutex::observed((), |(), watch| watch.publish(|| -> u32 { panic!("made for nobody") }));

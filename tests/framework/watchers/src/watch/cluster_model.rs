@@ -239,13 +239,22 @@ impl ClusterModel {
         self.leader_of(term).is_some_and(|leader| leader != candidate)
     }
 
+    /// Called when `server` publishes one of its first views, which its constructor may do. Without a lock, the work of
+    /// the publishing thread between two waits takes the place of a critical section.
+    #[cold]
+    pub(super) fn note_publisher(&mut self, server: ServerId) {
+        let is_unlocked = labsim::is_simulated() && labsim::sync::locks_held().is_empty();
+        self.servers[server.0 as usize].publisher = is_unlocked.then(|| labsim::thread::current().id());
+    }
+
     /// Called when `sender` sends a message. Records and returns whether its last view may be stale (out of date),
-    /// because one of its locks is held. Locks are not tracked on OS threads, so there the view always counts as stale.
+    /// because it is in a critical section. Locks are not tracked on OS threads, so there the view is always stale.
     pub(super) fn update_staleness(&mut self, sender: ServerId) -> bool {
         let is_locked = self.has_views && labsim::watch::is_lock_held_on(self.group.node(sender)).unwrap_or(true);
         let server = &mut self.servers[sender.0 as usize];
+        let is_changing = is_locked || server.publisher.and_then(labsim::watch::awaits_input) == Some(false);
         // If a server crashed in a critical section, its view stays stale until it publishes one after its restart.
-        server.is_stale = is_locked || server.is_stale && (server.is_down || server.last_view.is_none());
+        server.is_stale = is_changing || server.is_stale && (server.is_down || server.last_view.is_none());
         server.is_stale
     }
 

@@ -6,6 +6,8 @@
 //! section has ended, as if the forwarding thread had been slower. All other watchers, including those that check the
 //! disk, receive it immediately.
 //!
+//! If a server publishes without a lock, its view is stale whenever the publishing thread is not waiting for input.
+//!
 //! The exception is a message that may belong to a pre-vote, such as a vote request for a term that its sender has
 //! neither published nor saved. All watchers receive it when the section has ended, and none does if the sender crashes
 //! first.

@@ -17,6 +17,7 @@ use scenario_file::Change as StateChange;
 use super::deferred_events::DeferredEvent;
 use super::outside_witness::OutsideWitness;
 use super::pre_vote_detection::{self, PreVotes};
+use super::runaway_elections::RunawayElections;
 use super::startup_views::StartupViews;
 use super::timeout_diagnosis::Diagnosis;
 use super::view_repair::{Repair, repair};
@@ -92,6 +93,7 @@ pub struct Watchers {
     /// The log that collects warnings. If it is `None`, each warning ends the run.
     log: Option<FindingLog>,
     pre_votes: PreVotes,
+    runaway_elections: RunawayElections,
     /// For each server, the events whose checks are deferred until its next view.
     deferred: Vec<Vec<DeferredEvent>>,
     /// For each server, the views that it published during startup and that have not been checked yet.
@@ -155,6 +157,7 @@ impl Watchers {
             recorder: Recorder::new(servers),
             log: FindingLog::installed(),
             pre_votes: PreVotes::default(),
+            runaway_elections: RunawayElections::default(),
             deferred: (0..servers).map(|_| Vec::new()).collect(),
             startups: vec![StartupViews::default(); servers],
             witness: witness_of(servers, servers),
@@ -339,6 +342,9 @@ impl Watchers {
         owner: Option<ServerId>,
         view: &View,
     ) -> Result<(), Finding> {
+        if let Some(server) = owner.filter(|server| self.model.server(*server).views <= 1) {
+            self.model.note_publisher(server);
+        }
         let Some(Repair { view, error }) = repair(view, owner, self.model.count()) else {
             return self.judge_view(moment, view);
         };

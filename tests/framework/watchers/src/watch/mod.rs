@@ -41,6 +41,7 @@
 //! | `needless_snapshots.rs` | a new leader begins by sending a snapshot that is not needed | none |
 //! | `ignored_snapshots.rs` | a server keeps entries covered by its service's snapshot | Economy |
 //! | `election_timeout.rs` | a server becomes a candidate too early or too late | Followers.2 |
+//! | `runaway_elections.rs` | a server starts elections without waiting | Candidates.4 |
 //! | `fixed_timeouts.rs` | each server keeps its first election timeout | Candidates.1 |
 //! | `state_machine_safety.rs` | a service receives the wrong command, or receives commands out of order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
 //! | `applied_terms.rs` | a service receives a command whose term differs from its log entry | AllServers.1 |
@@ -121,6 +122,7 @@ mod recovery_check;
 mod renumbered_entries;
 mod restored_log;
 mod retained_commands;
+mod runaway_elections;
 mod saved_state_estimate;
 mod send_deadline;
 mod server_map;

@@ -37,6 +37,8 @@ pub struct Server {
     pub(crate) is_synced: bool,
     /// True if the server sent its last message during a critical section, and has published no view since.
     pub(super) is_stale: bool,
+    /// The thread that publishes the server's views, if it does so without a lock.
+    pub(super) publisher: Option<ThreadId>,
     /// True if the server's last disk sync included a write that shortened a file.
     pub(crate) has_trimmed: bool,
     /// The order of the server's disk writes, relative to its syncs and its published views.

@@ -404,6 +404,8 @@ codes! {
         "{node} needed entries that the other servers had discarded|, but |{subject}";
     MessageStorm = "message-storm", Some(Rule::Economy), Failure, Limit,
         "message storm: {actual} calls|, but |a run should need at most {expected}";
+    RunawayElections = "runaway-elections", Some(Rule::Candidates4), Failure, Limit,
+        "{node} started {actual} elections within {subject} ms|, but |a candidate must wait for its election timeout";
     SoftLimitExceeded = "soft-limit-exceeded", Some(Rule::Economy), Warning, Limit,
         "{actual} {figure}|, but |the limit is {expected}";
     CommandSentLate = "command-sent-late", Some(Rule::Economy), Warning, Limit,

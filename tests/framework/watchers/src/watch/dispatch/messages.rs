@@ -19,6 +19,7 @@ impl Watchers {
     /// Checks a message that is sent or delivered. Pre-vote messages are recognized and kept from the watchers.
     pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
         self.end_startup(if event.leaves { event.from } else { event.to })?;
+        self.runaway_elections.hear(event).or_else(|finding| self.warn(finding))?;
         let was_stale = event.leaves && self.model.server(event.from).is_stale;
         let is_stale = event.leaves && self.model.update_staleness(event.from);
         if was_stale && !is_stale {
