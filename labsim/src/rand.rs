@@ -57,7 +57,9 @@ pub fn chance(p: f64) -> bool {
 /// let timeout = labsim::rand::between(Duration::from_millis(250)..Duration::from_millis(500));
 /// assert!(timeout >= Duration::from_millis(250) && timeout < Duration::from_millis(500));
 /// ```
+#[track_caller]
 pub fn between(range: Range<Duration>) -> Duration {
+    crate::sim::value_flow::note_draw(std::panic::Location::caller());
     between_with(range, below)
 }
 

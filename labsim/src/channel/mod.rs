@@ -206,7 +206,7 @@ impl<T> Sender<T> {
             SenderKind::Simulated(channel) => sim::inside(place, |core| {
                 core.point(place);
                 let serial = channel.owner.in_simulation(core, place);
-                let put = core.record_transfer("put", serial, &message, place);
+                let put = core.record_put(serial, &message, place);
                 channel.send(core, message, timeout, place).inspect_err(|_| core.record_unsent(put))
             }),
             SenderKind::Real(tx, None) => os_threads::send(tx, message, timeout),
@@ -294,7 +294,7 @@ impl<T> Receiver<T> {
                     core.no_lock_held_at_channel("receives", place, || channel.is_ready(core, Side::Receive));
                 }
                 let received = channel.receive(core, timeout.until(core), place);
-                received.inspect(|message| _ = core.record_transfer("take", serial, message, place))
+                received.inspect(|message| core.record_take(serial, message, place))
             }),
             ReceiverKind::Never => timers::silent().receive(timeout),
             ReceiverKind::Real(rx, _) => os_threads::receive(rx, timeout),

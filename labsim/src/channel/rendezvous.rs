@@ -21,6 +21,7 @@ use crossbeam_channel::SendTimeoutError;
 use super::simulated::{Channel, Queue};
 use super::simulated_select::{Claim, Selectable, Side};
 use crate::base::ids::CallSite;
+use crate::sim::value_flow::Put;
 use crate::sim::{Core, WaitKind, Waiter};
 use crate::sync::Timeout;
 
@@ -33,6 +34,8 @@ pub(super) struct Meeting<T> {
     /// The message being handed off. This is initially `None` if the sender is in a `select`, which evaluates the
     /// message only after choosing this channel.
     message: Option<T>,
+    /// The origin of the message, if the run is recorded.
+    put: Option<Put>,
     /// The thread, either the sender or the receiver, that is currently blocked waiting for its partner.
     waiting: Option<Waiter>,
 }
@@ -85,7 +88,7 @@ impl<T> Channel<T> {
             }
             // Once a receiver has been picked, it is ready to run, so the timeout no longer applies.
             let until = if partner.is_some() { None } else { until };
-            let ticket = self.meet(partner.map(|waiter| (Side::Receive, waiter)), Some(message));
+            let ticket = self.meet(partner.map(|waiter| (Side::Receive, waiter)), Some(message), core.current_put());
             self.readiness_waiters.wake_all(core);
             match self.hand_over(core, ticket, until, place) {
                 None => return Ok(()),
@@ -114,7 +117,7 @@ impl<T> Channel<T> {
             }
         }
         match self.list(side.other()).call_one(core) {
-            Some(partner) => Claim::Meeting(self.meet(Some((side.other(), partner)), None)),
+            Some(partner) => Claim::Meeting(self.meet(Some((side.other(), partner)), None, None)),
             None => Claim::Closed,
         }
     }
@@ -142,15 +145,16 @@ impl<T> Channel<T> {
         let meeting = queue.remove_meeting(ticket).expect("the meeting was found a moment ago");
         queue.claimed.push((ticket, meeting.message.expect("the message is made")));
         drop(queue); // Unlock first, because waking a thread borrows the thread table.
+        core.note_received(meeting.put);
         meeting.waiting.map(|sender| core.wake(sender));
         Claim::Taken(ticket)
     }
 
     /// Creates a `Meeting` and returns its ticket.
-    fn meet(&self, partner: Option<(Side, Waiter)>, message: Option<T>) -> u64 {
+    fn meet(&self, partner: Option<(Side, Waiter)>, message: Option<T>, put: Option<Put>) -> u64 {
         let mut queue = self.queue.lock();
         let ticket = queue.new_ticket();
-        queue.meetings.push(Meeting { ticket, partner, message, waiting: None });
+        queue.meetings.push(Meeting { ticket, partner, message, put, waiting: None });
         ticket
     }
 
@@ -168,6 +172,7 @@ impl<T> Channel<T> {
         let mut queue = self.queue.lock();
         let Some(meeting) = queue.meeting(ticket) else { return Err(message) };
         meeting.message = Some(message);
+        meeting.put = core.current_put();
         let receiver = meeting.waiting.take();
         drop(queue); // Unlock first, because waking a thread borrows the thread table.
         receiver.map(|receiver| core.wake(receiver));
@@ -182,6 +187,7 @@ impl<T> Channel<T> {
             if queue.meeting(ticket)?.message.is_some() {
                 let meeting = queue.remove_meeting(ticket)?;
                 drop(queue); // Unlock first, because waking a thread borrows the thread table.
+                core.note_received(meeting.put);
                 meeting.waiting.map(|sender| core.wake(sender));
                 return meeting.message;
             }

@@ -347,7 +347,7 @@ impl SelectedOperation<'_> {
             (State::Simulated(end, _, claim), SenderKind::Simulated(channel)) if end == address(tx) => {
                 let place = Location::caller();
                 let sent = sim::inside(place, |core| {
-                    let put = core.record_transfer("put", channel.owner.in_simulation(core, place), &message, place);
+                    let put = core.record_put(channel.owner.in_simulation(core, place), &message, place);
                     channel.finish_send(core, claim, message, place).inspect_err(|_| core.record_unsent(put))
                 });
                 sent.map_err(|error| SendError(error.into_inner()))
@@ -373,7 +373,7 @@ impl SelectedOperation<'_> {
                 let place = Location::caller();
                 sim::inside(place, |core| {
                     let message = channel.finish_receive(core, claim, None, place).map_err(|_| RecvError)?;
-                    core.record_transfer("take", channel.owner.in_simulation(core, place), &message, place);
+                    core.record_take(channel.owner.in_simulation(core, place), &message, place);
                     Ok(message)
                 })
             }

@@ -15,6 +15,7 @@ use super::simulated_select::{Claim, Operation, Selectable, Side, choose};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::dispatch;
+use crate::sim::value_flow::Put;
 use crate::sim::{self, Core, Owner, WaitKind, WaitList, Waiter};
 use crate::sync::{Timeout, wait_in};
 use crate::time::Instant;
@@ -49,6 +50,8 @@ pub(super) enum Unread {
 
 pub(super) struct Queue<T> {
     pub(super) messages: VecDeque<T>,
+    /// The origin of each message. This stays empty unless the run is recorded.
+    puts: VecDeque<Put>,
     pub(super) senders: usize,
     pub(super) receivers: usize,
     // The messages and buffer slots reserved by selected operations that have not been completed yet.
@@ -93,7 +96,10 @@ impl<T> Queue<T> {
     /// timer's next tick is scheduled one period after this tick or after `since` (when the receiver began waiting),
     /// whichever is later.
     fn pop(&mut self, core: &Core, since: u64) -> Option<T> {
-        let Some(clock) = &mut self.clock else { return self.messages.pop_front().inspect(|_| core.did_work()) };
+        let Some(clock) = &mut self.clock else {
+            core.note_received(self.puts.pop_front());
+            return self.messages.pop_front().inspect(|_| core.did_work());
+        };
         let due = clock.due.take_if(|due| *due <= core.clock_now())?;
         let nanos = clock.period.and_then(|period| u64::try_from(period.as_nanos()).ok());
         clock.due = nanos.and_then(|nanos| due.max(since).checked_add(nanos));
@@ -110,6 +116,7 @@ impl<T> Channel<T> {
         sim::with(|core| owner.in_simulation(core, created_at));
         let queue = Queue {
             messages: VecDeque::new(),
+            puts: VecDeque::new(),
             senders: 1,
             receivers: 1,
             claimed: Vec::new(),
@@ -211,6 +218,9 @@ impl<T> Channel<T> {
             return Err(TrySendError::Disconnected(message));
         }
         queue.messages.push_back(message);
+        if let Some(put) = core.current_put() {
+            queue.puts.push_back(put);
+        }
         drop(queue); // Unlock first, because waking a thread borrows the thread table.
         self.became_ready(core, Side::Receive);
         Ok(())

@@ -12,6 +12,7 @@ use std::rc::Rc;
 
 use super::fiber::Fiber;
 use super::random_streams::{Children, Draws};
+use super::recording::value_flow::Put;
 use super::strategies::SchedulingState;
 use crate::base::event::Field;
 use crate::base::failure::Failure;
@@ -219,6 +220,11 @@ pub(super) struct Slot {
     pub(super) latest_event: u64,
     /// The `latest_event` of the thread that has just ended this thread's wait, or 0.
     pub(super) woken_by: u64,
+    /// The origin of the message that the thread is sending, and that of the last one that it has removed from a channel.
+    pub(super) sending: Put,
+    pub(super) received: Put,
+    /// Whether the thread has received from a channel in the program's own code, or has waited to.
+    pub(super) is_receiver: bool,
     /// The number of waits that have ended a turn of this slot's threads. See `line_probes.rs`.
     pub(super) waits: u32,
 }
@@ -258,6 +264,7 @@ impl Slot {
         self.waits_briefly = false;
         self.ends_with_host = false;
         self.has_locked = false;
+        self.is_receiver = false;
         self.held.clear();
         self.children.clear();
         self.locals.clear();
@@ -307,6 +314,9 @@ impl Slot {
             wait_event: 0,
             latest_event: 0,
             woken_by: 0,
+            sending: Put::default(),
+            received: Put::default(),
+            is_receiver: false,
             waits: 0,
         }
     }

@@ -40,6 +40,46 @@ fn a_channel_records_the_variant_of_a_borrowed_message_also_in_a_select() {
 }
 
 #[test]
+fn a_received_message_names_its_send_even_if_senders_overtake_each_other() {
+    for (seed, capacity) in (0..SEEDS).flat_map(|seed| [0, 1, 8].map(|capacity| (seed, capacity))) {
+        let record = recorded(seed, move || {
+            follow();
+            let (tx, rx) = bounded(capacity);
+            for message in [Ok(()), Err(())] {
+                let tx = tx.clone();
+                thread::spawn("sender", move || (0..3).for_each(|_| tx.send(message).unwrap()));
+            }
+            thread::sleep(MS);
+            for _ in 0..3 {
+                _ = rx.recv().unwrap();
+                labsim::select! { recv(rx) -> _ => {} }
+            }
+        });
+        let takes = record.events.iter().filter(|event| event.text_of("action") == Some("take"));
+        let puts = takes.map(|take| {
+            let put = record.event(take.number_of("put").unwrap()).unwrap();
+            assert_eq!(put.number_of("variant"), take.number_of("variant"));
+            put.number
+        });
+        assert_eq!(std::collections::BTreeSet::from_iter(puts).len(), 6);
+    }
+}
+
+#[test]
+fn only_the_sends_of_a_receiver_have_stacks() {
+    let outcome = simulate(Config::seed(0).record(true), || {
+        follow();
+        let (tx, rx) = bounded(1);
+        tx.send(()).unwrap();
+        rx.recv().unwrap();
+        tx.send(()).unwrap();
+        panic!("only a failed run has stacks");
+    });
+    let puts = outcome.record.events.iter().filter(|event| event.text_of("action") == Some("put"));
+    assert_eq!(Vec::from_iter(puts.map(|put| put.field("stack").is_some())), [false, true]);
+}
+
+#[test]
 fn only_a_failed_run_has_stacks() {
     for fails in [false, true] {
         let outcome = simulate(Config::seed(0).record(true), move || {

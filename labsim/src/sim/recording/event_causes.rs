@@ -29,8 +29,11 @@ pub(crate) enum Causes<'a> {
 impl Core {
     /// Adds an event of the running thread to the run's record, and returns its number. Records nothing and returns 0
     /// if the scheduler's state is borrowed, as it may be during a panic.
-    pub(crate) fn emit(&self, class: Class, kind: &'static str, causes: Causes<'_>, fields: Vec<Field>) -> u64 {
+    pub(crate) fn emit(&self, class: Class, kind: &'static str, causes: Causes<'_>, mut fields: Vec<Field>) -> u64 {
         self.record_printed();
+        if matches!(kind, "send" | "write" | "sync") {
+            self.add_receiver_stack(&mut fields);
+        }
         let number = self.add_event(class, kind, causes, fields);
         if number != 0 {
             self.reach(Moment::Event(number));
