@@ -16,7 +16,7 @@ use crate::event_choice::{Chosen, causes, choose, is_of_lab};
 
 /// The fields of the framework's events that are not written to the HTML page. `kind` is among them because a finding's
 /// field of that name would clash with the kind of its event.
-const LEFT_OUT: [&str; 21] = [
+const LEFT_OUT: [&str; 22] = [
     "digest",
     "led_to",
     "decided_at",
@@ -27,6 +27,7 @@ const LEFT_OUT: [&str; 21] = [
     "waker",
     "woken_by",
     "stack",
+    "lacks_stack",
     "provided",
     "kind",
     "place",

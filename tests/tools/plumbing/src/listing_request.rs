@@ -44,6 +44,8 @@ pub struct Page {
     pub is_opened: bool,
     /// The events that have a turn, in order.
     pub moments: Vec<Moment>,
+    /// The arrival of each request that its handler only passes on, and the moment at which another thread takes it.
+    pub handovers: Vec<(u64, Moment)>,
 }
 
 /// How a program with probes repeats a run.
@@ -109,6 +111,14 @@ impl Default for Question {
 pub struct Choice {
     /// The turns of the run itself. The same turn may be chosen for several of its events.
     pub turns: Vec<ChosenTurn>,
+    /// The other turns of the decisive reaction that bear on the failure, each at its first event, in order.
+    pub reaction: Vec<Moment>,
+    /// The line that takes the lock or the message for the marked work, if that line handles inputs of every kind.
+    pub dispatcher: Option<String>,
+    /// The line that has sent the server's previous request, if the failure is that the reaction sends none.
+    pub skipped: Option<String>,
+    /// True if the failure is that something has not happened.
+    pub is_omission: bool,
     /// The server that the test has started from a copy of its disk, if the failure is about one.
     pub copy: Option<DiskCopy>,
     /// The location that the report marks.

@@ -10,7 +10,7 @@ use crate::overview::{needed_faults, restarts};
 use crate::stall::{Clue, Rank};
 use crate::time::Measurement;
 use crate::walk::Walk;
-use crate::{Mark, MarkKind, Step, Story, TimeAccount};
+use crate::{Mark, MarkKind, Step, Story, TimeAccount, frames};
 
 /// The maximum number of lines in a story with clues, not counting those that `needed_faults.rs` adds.
 const LINES_MAX: usize = 6;
@@ -71,7 +71,8 @@ pub(crate) fn choose<'a>(run: &'a Run<'a>, group: &GroupRecord<'_>, candidates: 
     story.rule = TimeAccount::rule_for(account.as_ref(), run.finding).and_then(RuleId::statement);
     let repetitions = clues.iter().flat_map(|clue| &clue.repetitions).map(|send| send.number).collect();
     let mark = mark.or_else(|| Some(Mark::named(MarkKind::Reported, run.finding.place.as_deref()?, "")));
-    let mark = mark.map(|mark| with_event(run, &story.steps, mark));
+    let mark = mark.map(|mark| frames::refine_mark(run, with_event(run, &story.steps, mark)));
+    story.steps.iter_mut().for_each(|step| frames::refine_step(run, step));
     Chosen { story, mark, account, repetitions }
 }
 

@@ -17,6 +17,7 @@
 //! | | `explain` | Explains deadlocks, timeouts, timers, traffic and panics |
 //! | | `overview` | Describes a run as a whole: its faults, its servers and its highlights |
 //! | Choice | `choice.rs` | Chooses what a report says, from the candidates that the analyses return |
+//! | | `frames.rs` | Replaces a line that only dispatches, as in an event loop, with a more specific one |
 //! | | `turns/` | Chooses the code that `lab why --lines` lists for a report |
 //! | Text | `story.rs`, `derived_fields.rs` | Hold the result for reports, and the model's answers for the page and for event files |
 //!
@@ -37,6 +38,7 @@ pub mod events;
 mod explain;
 mod facts;
 mod findings;
+mod frames;
 mod mark;
 mod overview;
 mod rpcs;
@@ -52,7 +54,7 @@ use std::collections::BTreeMap;
 
 use self::findings::codes_like;
 pub use self::findings::is_above_raft;
-pub use self::mark::{Mark, MarkKind};
+pub use self::mark::{Dispatcher, Mark, MarkKind};
 pub use self::overview::diagram_labels::labelled;
 pub use self::overview::fault_summary::{between_faults, repairs};
 pub use self::overview::run_divergence::{diff, first_effect};

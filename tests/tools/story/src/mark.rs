@@ -16,6 +16,21 @@ pub struct Mark {
     pub place: Option<String>,
     /// What happened at this location. If the location is unknown, the label says so, and may say why.
     pub label: String,
+    /// The line at which the event is located, if it handles inputs of every kind. `place` is then a line that it calls,
+    /// if the record has one.
+    pub dispatcher: Option<Dispatcher>,
+}
+
+/// A line that takes a lock or a message for inputs of every kind, as in an event loop.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Dispatcher {
+    /// The line's location.
+    pub place: String,
+    /// The type of the message that the marked work handles, and the position of its variant. It is `None` if the mark is
+    /// already in the message's handler. Otherwise, the source may show which code handles that variant.
+    pub message: Option<(String, u64)>,
+    /// True if a run that captures the stacks around the mark's event would find a more specific place.
+    pub lacks_stacks: bool,
 }
 
 /// What a marked place stands for.
@@ -45,18 +60,24 @@ impl Mark {
 
     /// Marks the action of `event` at `place`.
     pub(crate) fn at(place: &str, label: impl Into<String>, event: u64) -> Self {
-        Self { kind: MarkKind::Action, event: Some(event), place: Some(place.to_owned()), label: label.into() }
+        Self {
+            kind: MarkKind::Action,
+            event: Some(event),
+            place: Some(place.to_owned()),
+            label: label.into(),
+            dispatcher: None,
+        }
     }
 
     /// Marks a location that a finding names. Its event is not known yet.
     pub(crate) fn named(kind: MarkKind, place: &str, label: &str) -> Self {
-        Self { kind, event: None, place: Some(place.to_owned()), label: label.to_owned() }
+        Self { kind, event: None, place: Some(place.to_owned()), label: label.to_owned(), dispatcher: None }
     }
 
     /// Creates a mark without a location. `why` explains why the record does not reveal one.
     pub(crate) fn unknown(why: Option<&str>) -> Self {
         let label = why.map_or("unknown".to_owned(), |why| format!("unknown; {why}"));
-        Self { kind: MarkKind::Unknown, event: None, place: None, label }
+        Self { kind: MarkKind::Unknown, event: None, place: None, label, dispatcher: None }
     }
 
     pub(crate) fn of_kind(self, kind: MarkKind) -> Self {

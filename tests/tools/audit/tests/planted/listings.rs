@@ -1,6 +1,7 @@
 //! Tests `lab why --lines` and `--line`. Each test builds its own program, because a listing shows the source, which
 //! must therefore be free of the switches for other bugs. The snapshots are in the folder `listings`.
 
+mod event_loops;
 mod limits;
 mod origins;
 

@@ -2,10 +2,12 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
-use plumbing::listing_request::{Choice, Question, Relevance};
+use plumbing::listing_request::{Choice, Moment, Question, Relevance};
 use probed::protocol::Trace;
 
+use super::handler::{self, Handler};
 use super::tree::changes_state;
 use crate::origins::slice::conditions_behind;
 use crate::origins::steps::{Spot, Steps};
@@ -18,6 +20,8 @@ const ENDLESS_ITERATIONS: usize = 2;
 /// The most lines of a turn whose values are followed if none of them is marked, and the distance between two of them.
 const ROOTS_MAX: usize = 16;
 const ROOT_DISTANCE: u32 = 3;
+/// What is added to the distance of a line that runs after the decisive work.
+const LATER_WORK_DISTANCE: u32 = 15;
 
 /// A turn that may be listed.
 pub(super) struct Candidate<'r> {
@@ -25,6 +29,16 @@ pub(super) struct Candidate<'r> {
     pub(super) relevance: Relevance,
     /// The events for which the turn is chosen, the most important first.
     pub(super) events: Vec<u64>,
+    /// The events of the turn that belong to the same reaction as the first of those.
+    pub(super) share: Range<u64>,
+}
+
+impl<'r> Candidate<'r> {
+    /// Chooses the turn of `moment`. Returns `None` if that turn has no hits.
+    pub(super) fn at(recorded: &Recorded<'r>, moment: Moment, relevance: Relevance) -> Option<Self> {
+        let share = recorded.work_around(moment.turn, moment.event);
+        Some(Self { trace: recorded.trace(moment.turn)?, relevance, events: vec![moment.event], share })
+    }
 }
 
 /// What decides in a turn.
@@ -50,11 +64,7 @@ pub(super) fn candidates<'r>(recorded: &Recorded<'r>, choice: &Choice) -> Vec<Ca
         let event = chosen.moment.event;
         match all.iter_mut().find(|known| known.trace.turn == chosen.moment.turn) {
             Some(known) => known.events.push(event),
-            None => all.extend(recorded.trace(chosen.moment.turn).map(|trace| Candidate {
-                trace,
-                relevance: chosen.relevance,
-                events: vec![event],
-            })),
+            None => all.extend(Candidate::at(recorded, chosen.moment, chosen.relevance)),
         }
     }
 
@@ -63,7 +73,7 @@ pub(super) fn candidates<'r>(recorded: &Recorded<'r>, choice: &Choice) -> Vec<Ca
     let ends = [(found.first(), Relevance::Marked), (found.last().filter(|_| found.len() > 1), Relevance::Cited)];
     for (turn, relevance) in ends {
         let trace = turn.and_then(|turn| recorded.trace(*turn));
-        all.extend(trace.map(|trace| Candidate { trace, relevance, events: Vec::new() }));
+        all.extend(trace.map(|trace| Candidate { trace, relevance, events: Vec::new(), share: 0..u64::MAX }));
     }
 
     // A cause is more likely just before the marked turn than long before it, or after it.
@@ -100,6 +110,16 @@ impl Decision {
             Question::At(order) => steps.position_of(*order).map(|hit| (hit, steps.probe(hit).line)),
             Question::Failure(_) if recorded.request.run.hangs => return Self::of_endless_loop(steps),
             Question::Failure(choice) if candidate.relevance == Relevance::Marked && steps.turn().copy == 0 => {
+                let conditions = handler::skipping_conditions(steps, choice, own_work).unwrap_or_default();
+                let mut decisions =
+                    conditions.into_iter().map(|hit| Self::at(recorded, steps, hit, steps.probe(hit).line));
+                if let Some(mut first) = decisions.next() {
+                    first.roots.extend(decisions.flat_map(|other| other.roots).map(later));
+                    return first;
+                }
+                if let Some(handler) = handler::of(steps, choice, candidate) {
+                    return Self::in_handler(recorded, steps, own_work, handler, choice.is_omission);
+                }
                 marked_hit(steps, choice, candidate.events[0]).or_else(|| only_change(recorded, steps, own_work))
             }
             _ => None,
@@ -128,6 +148,36 @@ impl Decision {
         let mut candidates = root.map(|root| root.hit).into_iter().chain((0..steps.hits.len()).rev());
         self.mark = candidates.find(|hit| steps.is_condition(*hit)).map(|hit| (hit, steps.probe(hit).line));
         self.is_inconclusive = self.mark.is_none();
+    }
+
+    /// Marks the write or the condition that decides among the hits of `handler`, which a dispatching line has called.
+    fn in_handler(
+        recorded: &Recorded<'_>,
+        steps: &Steps<'_>,
+        own_work: &[bool],
+        Handler { hits: handler, marked }: Handler,
+        is_omission: bool,
+    ) -> Self {
+        let in_handler = Vec::from_iter((0..own_work.len()).map(|hit| handler.contains(&hit)));
+        let is_own_condition =
+            |hit: &usize| steps.is_condition(*hit) && steps.call_of(*hit) == steps.call_of(handler.start);
+        // A condition before the report's line has only let that line run.
+        let deciding = handler.clone().rfind(is_own_condition).max(marked).map(|hit| (hit, steps.probe(hit).line));
+        let write = only_change(recorded, steps, &in_handler);
+        let mut decision = match write.or(deciding) {
+            Some((hit, line)) => Self::at(recorded, steps, hit, line),
+            None => Self::default(),
+        };
+        // Only a known write narrows the search. If something is missing, the work after the handler may have omitted it.
+        if write.is_none() || is_omission {
+            decision.roots.extend(latest_roots(steps, |hit| in_handler[hit]));
+        }
+        if is_omission {
+            decision
+                .roots
+                .extend(latest_roots(steps, |hit| own_work[hit] && hit >= handler.end).into_iter().map(later));
+        }
+        decision
     }
 
     fn at(recorded: &Recorded<'_>, steps: &Steps<'_>, hit: usize, line: usize) -> Self {
@@ -177,6 +227,10 @@ impl Decision {
     }
 }
 
+fn later((root, distance): (Spot, u32)) -> (Spot, u32) {
+    (root, distance + LATER_WORK_DISTANCE)
+}
+
 fn is_panic(recorded: &Recorded<'_>) -> bool {
     matches!(&recorded.request.question, Question::Failure(choice) if choice.panic.is_some())
 }
@@ -223,7 +277,7 @@ pub(super) fn changes_of(steps: &Steps<'_>, own_work: &[bool]) -> impl DoubleEnd
 
 /// Says for each hit whether the turn is listed for it. A turn may handle many messages, and call into a lower layer.
 pub(super) fn own_work(recorded: &Recorded<'_>, candidate: &Candidate<'_>, steps: &Steps<'_>) -> Vec<bool> {
-    let events = candidate.events.first().map_or(0..u64::MAX, |event| recorded.work_around(steps.turn(), *event));
+    let events = &candidate.share;
     let marked_file = match &recorded.request.question {
         Question::Failure(Choice { mark: Some(mark), .. }) if candidate.relevance == Relevance::Marked => {
             steps.sources.locate(mark)

@@ -4,6 +4,7 @@
 //! has not been shown yet.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use probed::protocol::Hit;
 
@@ -32,6 +33,8 @@ pub(super) enum Helpers {
 pub(super) struct Focus {
     /// The events for which it is chosen.
     pub(super) events: Vec<u64>,
+    /// The events of the turn's share of the reaction for which it is chosen.
+    pub(super) share: Range<u64>,
     /// The orders of the hits that must not be folded.
     pub(super) essential: BTreeSet<u64>,
     /// The orders of the hits that those depend on.
@@ -65,7 +68,10 @@ impl Folding<'_> {
     /// Returns true if `group` is finished and has events of its own, but nothing for which the turn is listed.
     pub(super) fn is_other_work(&self, group: &Group<'_>) -> bool {
         let has_events = group.last_event.is_some_and(|last| last != group.first.event);
-        has_events && !self.is_chosen(group) && !has_any(group, &self.focus.deciding)
+        has_events
+            && !self.focus.share.contains(&group.first.event)
+            && !self.is_chosen(group)
+            && !has_any(group, &self.focus.deciding)
     }
 
     /// Returns true if the turn ends in `iteration`, which changes nothing.

@@ -1,8 +1,9 @@
-//! Implements `--lines` and `--at`, which list the decisive turn, and then the origins of its values.
+//! Implements `--lines` and `--at`, which list the decisive reaction, and then the origins of its values.
 //!
 //! | File | Purpose |
 //! |---|---|
 //! | `decisive.rs` | Chooses the turn, and the line in it that decides |
+//! | `handler.rs` | Finds the function that does the work, if the marked line only dispatches |
 //! | `tree.rs` | Groups a turn's hits into calls and iterations |
 //! | `rows.rs`, `folding.rs` | Turn those into rows, and fold what would only repeat or distract |
 //! | `sections.rs` | Fits the rows of a turn or an origin into their room |
@@ -14,6 +15,7 @@
 mod decisive;
 mod excerpts;
 mod folding;
+mod handler;
 pub(crate) mod outline;
 pub(crate) mod rows;
 mod sections;
@@ -27,7 +29,7 @@ use plumbing::listing_request::{Choice, Question, Relevance, Request, Turn};
 use probed::protocol::Search;
 
 use self::decisive::{Candidate, Decision};
-use self::rows::Content;
+use self::rows::{Content, Row};
 use self::sections::Section;
 use self::text::{Part, Printer};
 use crate::layout::{counted, next_step, wrapped};
@@ -36,12 +38,15 @@ use crate::origins::slice::Slice;
 use crate::origins::steps::Steps;
 use crate::origins::wanted::{self, Wanted};
 use crate::origins::{self, Origin};
+use crate::probe::Kind;
 use crate::recorded::{Recorded, settle};
 use crate::replay::Replay;
 use crate::source::Sources;
 
 /// Origins are added only while the listing stays within this many lines. See [`Limits`].
 const LINES_WANTED: usize = 33;
+/// The most turns of the decisive reaction that are listed besides the decisive one.
+const OTHER_SHARES_MAX: usize = 2;
 const ORIGINS_MAX: usize = 4;
 const VERBOSE_ORIGINS_MAX: usize = 12;
 /// The most rows of the first origin, and of each other one.
@@ -74,6 +79,7 @@ pub(crate) fn settle_with<T>(
         Question::Line(..) | Question::Field(..) => (&no_choice, Search::Nothing),
     };
     turns.extend(choice.turns.iter().map(|chosen| chosen.moment.turn));
+    turns.extend(choice.reaction.iter().map(|moment| moment.turn));
     let length = if request.is_verbose { Length::Whole } else { Length::Brief };
     settle((request, sources), replays, (turns, search), |recorded| {
         answer(&Lister { recorded, choice, printer: Printer { recorded, length } })
@@ -106,6 +112,16 @@ struct Examined<'r> {
     is_inconclusive: bool,
 }
 
+impl Examined<'_> {
+    /// Returns false if the turn only passes a value on: it neither compares anything nor changes the state.
+    fn decides(&self) -> bool {
+        let mut own = (0..self.steps.hits.len()).filter(|hit| self.own_work[*hit]);
+        let compares = own.any(|hit| matches!(self.steps.probe(hit).kind, Kind::Comparison { .. }));
+        !self.part.section.rows.is_empty()
+            && (compares || decisive::changes_of(&self.steps, &self.own_work).next().is_some())
+    }
+}
+
 /// How much a listing adds to its decisive turn.
 struct Limits {
     /// How many origins are listed even if they do not fit.
@@ -126,6 +142,17 @@ impl<'r> Lister<'_, 'r> {
         let decisive = turns.next()?;
         let origins = self.origins(&decisive);
         let mut text = self.printer.merged(std::slice::from_ref(&decisive.part));
+        let decisive_lines = text.lines().count();
+        let mut reaction = self.rest_of_reaction(&decisive);
+        let is_listed = |turn: Turn| reaction.iter().any(|part| part.trace.turn == turn);
+        let listed = Vec::from_iter(candidates.iter().map(|it| it.trace.turn).filter(|turn| is_listed(*turn)));
+        let turns = turns.filter(|it| !listed.contains(&it.part.trace.turn));
+        if !reaction.is_empty() {
+            reaction.push(self.examined(&candidates).next()?.part);
+            text = self.printer.merged(&reaction);
+        }
+        // The other threads' lines do not take the room of the origins.
+        let other_lines = text.lines().count() - decisive_lines;
 
         let others = Vec::from_iter(candidates.iter().map(|it| Steps::new(self.recorded.sources, it.trace)));
         let searched = origins.iter().map(|origin| &origin.steps).chain(&others);
@@ -134,13 +161,15 @@ impl<'r> Lister<'_, 'r> {
         let unexplained = unexplained.map(|it| wrapped("", "  ", &it)).unwrap_or_default();
 
         let limits = self.limits(&decisive, &origins);
-        let used = [&text, &unexplained, &self.printer.each(&stubs)].map(|it| it.lines().count()).iter().sum();
+        let used = [&text, &unexplained, &self.printer.each(&stubs)].map(|it| it.lines().count()).iter().sum::<usize>()
+            - other_lines;
         let fitted = self.fitted(&origins, limits.origins_min, limits.with_origins.saturating_sub(used));
         stubs.retain(|stub| !fitted.iter().any(|origin| origin.section.has_last_line_of(&stub.section)));
         text += &(self.printer.each(&fitted) + &unexplained + &self.printer.each(&stubs));
 
         // A turn that only returns has no line to show.
-        let mut omitted = others.iter().filter(|steps| steps.hits.iter().any(|hit| !hit.is_return)).count() - 1;
+        let mut omitted =
+            others.iter().filter(|steps| steps.hits.iter().any(|hit| !hit.is_return)).count() - 1 - listed.len();
         if request.is_verbose && omitted > 0 {
             let others = Vec::from_iter(turns.map(|it| it.part));
             text += &format!("\nThe other turns that the report is about:\n{}", self.printer.merged(&others));
@@ -156,6 +185,19 @@ impl<'r> Lister<'_, 'r> {
         text += &omissions(origins.len() - fitted.len(), omitted, &decisive.part.section.folded_functions);
         let further = origins.first().map(|origin| origin.steps.hits[origin.targets[0].hit].order);
         Some(text + &further.map(|order| next_step(request, order)).unwrap_or_default())
+    }
+
+    /// Lists the other threads' shares of the `decisive` turn's reaction, without those that only pass a value on.
+    fn rest_of_reaction(&self, decisive: &Examined<'r>) -> Vec<Part<'r>> {
+        let moments = self.choice.reaction.iter().filter(|moment| moment.turn != decisive.steps.turn());
+        let moments = moments.filter(|_| decisive.relevance == Relevance::Marked);
+        let candidates = moments.filter_map(|moment| Candidate::at(self.recorded, *moment, Relevance::Cited));
+        let mut paths = BTreeSet::new();
+        let shares = candidates.map(|candidate| self.examine(&candidate)).filter(|share| share.decides());
+        // A leader's threads for its peers usually run the same lines.
+        let is_new =
+            |share: &Examined<'_>| paths.insert(Vec::from_iter(share.part.section.rows.iter().map(Row::place)));
+        shares.filter(is_new).take(OTHER_SHARES_MAX).map(|share| share.part).collect()
     }
 
     fn limits(&self, decisive: &Examined<'_>, origins: &[Origin<'_>]) -> Limits {

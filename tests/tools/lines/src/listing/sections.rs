@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use plumbing::listing_request::Relevance;
+
 use super::decisive::{Candidate, Decision};
 use super::folding::{Focus, Folding, Helpers, Path};
 use super::rows::{Content, Folder, Row};
@@ -43,6 +45,7 @@ impl<'r> Section<'r> {
         let essential = decision.mark.iter().map(|(hit, _)| hit).chain(&decision.iterations).copied();
         let focus = Focus {
             events: candidate.events.clone(),
+            share: candidate.share.clone(),
             essential: essential.map(order_of).collect(),
             stubs: stubs::first_lines(steps).map(order_of).collect(),
             deciding: near.map(|(spot, _)| order_of(spot.hit)).collect(),
@@ -61,6 +64,14 @@ impl<'r> Section<'r> {
                 matches!(row.content, Content::Code { is_routine: true, .. }) && Some(row.orders[0]) != last
             };
             section.rows.retain(|row| helpers == Helpers::All || !is_routine(row) || is_marked(row));
+            // A thread that finds its next message waiting handles several inputs in one turn.
+            let event_of = |order: &u64| steps.position_of(*order).map(|hit| steps.hits[hit].event);
+            let is_in_share =
+                |row: &Row| row.orders.iter().filter_map(event_of).any(|it| candidate.share.contains(&it));
+            let is_kept = |row: &Row| row.place().is_none() || is_in_share(row) || is_marked(row);
+            section
+                .rows
+                .retain(|row| helpers == Helpers::All || candidate.relevance < Relevance::Marked || is_kept(row));
             section.mark = section.rows.iter().position(is_marked);
             section
         };

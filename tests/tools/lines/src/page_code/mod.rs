@@ -36,7 +36,7 @@ pub(crate) fn file_of(page: &Page) -> Result<OutputFile, String> {
 
 /// Writes `page` with its code, and opens it if that is wanted.
 pub(crate) fn write(request: &Request, page: &Page, sources: &Sources, replays: &mut dyn Replay) -> Result<(), String> {
-    let code = code(request, sources, &page.moments, HITS_MAX, replays)?;
+    let code = code(request, sources, (&page.moments, &page.handovers), HITS_MAX, replays)?;
     let file = file_of(page)?;
     file.write(|to| to.write_all(page::with_code(&page.html, &code.to_string()).as_bytes()))?;
     let path = page.path.display();
@@ -49,10 +49,11 @@ pub(crate) fn write(request: &Request, page: &Page, sources: &Sources, replays: 
 }
 
 /// Returns the data of the turns that have any of the last `hits_max` hits, of the cited turns, and of their writers.
+/// `events` are the moments and the handovers of a [`Page`].
 pub(crate) fn code(
     request: &Request,
     sources: &Sources,
-    moments: &[Moment],
+    events: (&[Moment], &[(u64, Moment)]),
     hits_max: usize,
     replays: &mut dyn Replay,
 ) -> Result<Value, String> {
@@ -62,7 +63,7 @@ pub(crate) fn code(
     let omission = (latest.omitted > 0).then_some(Omission { hits_max, latest: latest.last });
     settle_with(request, sources, replays, turns, |lister| {
         let recorded = lister.recorded();
-        let code = packing::pack(recorded, lister.outline().as_ref(), moments, omission.as_ref());
+        let code = packing::pack(recorded, lister.outline().as_ref(), events, omission.as_ref());
         // The last turns of a long run have writers too, but following those would never end.
         recorded.forget_missing();
         code

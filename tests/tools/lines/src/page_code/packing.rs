@@ -49,7 +49,7 @@ struct Pool {
 pub(super) fn pack(
     recorded: &Recorded<'_>,
     outline: Option<&Outline>,
-    moments: &[Moment],
+    (moments, handovers): (&[Moment], &[(u64, Moment)]),
     omission: Option<&Omission>,
 ) -> Value {
     let turns = listed_turns(recorded, outline);
@@ -84,6 +84,7 @@ pub(super) fn pack(
         "start": outline.and_then(|outline| packer.row_of(outline.start)),
         "is_marked": outline.is_some_and(|outline| outline.is_marked),
         "spawned": packer.spawned_events(recorded, &turns, &events),
+        "handled": packer.handlers(&turns, handovers),
         "origins": Vec::from_iter(origins),
         "omission": pack_omission(&turns, omission),
         "texts": packer.texts.items,
@@ -156,6 +157,13 @@ impl Packer {
         let statement = listed.steps.statement_before(event);
         let row = statement.and_then(|(hit, _)| self.row_of(Execution::of(&listed.steps, Spot::of(hit))));
         row.unwrap_or(listed.first_row)
+    }
+
+    /// Pairs the arrival of each request that its handler passes on with the first row that runs for it in another thread.
+    fn handlers(&self, turns: &[Listed<'_>], handovers: &[(u64, Moment)]) -> Vec<u64> {
+        let listed = BTreeMap::from_iter(turns.iter().map(|listed| (listed.steps.turn(), listed)));
+        let row = |take: &Moment| listed.get(&take.turn).map(|listed| self.row_at(listed, take.event) as u64);
+        handovers.iter().filter_map(|(arrival, take)| Some([*arrival, row(take)?])).flatten().collect()
     }
 
     /// Pairs the `events` of turns without rows with the row that has spawned their thread, as `call_then` does.

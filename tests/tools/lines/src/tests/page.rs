@@ -20,7 +20,7 @@ struct Row<'c> {
 impl Code {
     fn of(run: &Run<'_>, hits_max: usize) -> Self {
         let moments: Vec<Moment> = run.request.inputs.iter().map(|input| input.moment).collect();
-        Self(code(&run.request, &SAMPLE.sources, &moments, hits_max, &mut run.replays()).unwrap())
+        Self(code(&run.request, &SAMPLE.sources, (&moments, &[]), hits_max, &mut run.replays()).unwrap())
     }
 
     fn rows(&self) -> impl Iterator<Item = Row<'_>> {

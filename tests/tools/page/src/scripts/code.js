@@ -8,6 +8,7 @@
  * @property {PackedTurn[]} turns In the order in which they begin.
  * @property {string[]} texts
  * @property {PackedRow[]} shapes The different rows.
+ * @property {number[]} handled Pairs of a request's arrival, and the row at which another thread takes that request.
  * @property {number[]} spawned Pairs of an event that has no row, and the row that has spawned its thread.
  * @property {number | null} start The row at which the page opens.
  * @property {boolean} is_marked True if that row is known to be the decisive one.
@@ -91,6 +92,9 @@ const readCode = (run, packed) => {
   /** @type {Map<number, CodeRow>} */
   const spawners = new Map();
   for (let pair = 0; pair < packed.spawned.length; pair += 2) spawners.set(packed.spawned[pair], rows[packed.spawned[pair + 1]]);
+  /** @type {Map<number, CodeRow>} */
+  const takers = new Map();
+  for (let pair = 0; pair < packed.handled.length; pair += 2) takers.set(packed.handled[pair], rows[packed.handled[pair + 1]]);
   // The test records its call of the student's code just before it enters the server, where another turn begins.
   for (const row of rows.toReversed()) {
     const event = run.eventOf(row.after);
@@ -117,6 +121,8 @@ const readCode = (run, packed) => {
     rowAt: ({ number }) => rows[rowsOfEvents.get(number) ?? -1],
     /** @type {(event: RunEvent) => CodeRow | undefined} */
     spawnerOf: ({ number }) => spawners.get(number),
+    /** @type {(arrival: RunEvent) => CodeRow | undefined} */
+    takerOf: ({ number }) => takers.get(number),
     /**
      * The previous (-1) or next (1) execution of a row's line on the same server. It `isKnown` unless the page omits a
      * part of the run in which the line may have run.

@@ -14,9 +14,11 @@ const turnSection = (given) => {
   const subject = { ...given, code };
   const row = selectedRow(subject);
   const arrivals = chosen.row === undefined && event.kind === "send" ? messageOf(run, event)?.arrived ?? [] : [];
-  const handlers = arrivals.filter(code.rowAt).map((arrival) => (
-    htmlWith("p", "handler", subject.link({ event: arrival.number }, `The code that handled it on ${nameOf(run, arrival.to)}`))
-  ));
+  const handlers = arrivals.filter(code.rowAt).map((arrival) => {
+    const taker = code.takerOf(arrival);
+    const target = taker ? { row: taker.number } : { event: arrival.number };
+    return htmlWith("p", "handler", subject.link(target, `The code that handled it on ${nameOf(run, arrival.to)}`));
+  });
   const mayBeOmitted = code.omission && event.at <= code.omission.at;
   const absence = mayBeOmitted ? "This page has no code for this event." : "None of your code runs at this event.";
   if (!row) return [...handlers, html("p", "values", absence)];

@@ -84,7 +84,7 @@ pub(super) fn list(
         selection: test.selection.to_vec(),
         arguments: test.prefix(),
     });
-    let page = page.map(|file| page_without_code(&file, is_opened, &report, &record, &turn_of)).transpose()?;
+    let page = page.map(|file| page_without_code(&file, is_opened, &report, &record, &turns)).transpose()?;
     hand_over(&Request {
         question: match question {
             // The page of a run that passes has code too, but no decisive turn.
@@ -117,19 +117,19 @@ fn page_without_code(
     is_opened: bool,
     report: &Report,
     record: &Record,
-    turn_of: &dyn Fn(u64) -> Option<Turn>,
+    turns: &Turns<'_>,
 ) -> Result<request::Page, String> {
     if report.run.loops_forever() {
         return Err("this run never ends, so it has no page; omit --html and --open".to_owned());
     }
     let mut html = Vec::new();
     write_run_page(report, record, &mut html).map_err(|error| format!("cannot write the page: {error}"))?;
-    let events = record.events.iter().map(|event| event.number);
     Ok(request::Page {
         html: String::from_utf8_lossy(&html).into_owned(),
         path: file.path().to_owned(),
         is_opened,
-        moments: events.filter_map(|event| Some(request::Moment { turn: turn_of(event)?, event })).collect(),
+        moments: turns.moments(),
+        handovers: turns.handovers(),
     })
 }
 

@@ -428,7 +428,7 @@ mod tests {
 
     fn mark_at(place: Option<&str>) -> story::Mark {
         let kind = if place.is_some() { story::MarkKind::Action } else { story::MarkKind::Unknown };
-        story::Mark { kind, event: None, place: place.map(str::to_owned), label: "label".to_owned() }
+        story::Mark { kind, event: None, place: place.map(str::to_owned), label: "label".to_owned(), dispatcher: None }
     }
 
     #[test]

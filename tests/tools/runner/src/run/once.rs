@@ -96,21 +96,24 @@ pub(crate) fn record_at_most(
     let (run, _, mut record) = attempt(job, options);
     let (mut story, mut mark, mut account) = explain(&run, &mut record);
 
-    // A full record drops its oldest details, which may include the cause of a stall. Now that the stall's start is
-    // known, record the run again around that time, unless the user is watching its output or debugging it.
+    // A full record drops its oldest details, which may include the cause of a stall, and a long one lacks the latest
+    // stacks. Now that it is known which are needed, record the run again, unless the user is watching or debugging it.
     let is_watched = PRINTS_NOTES.load(Ordering::Relaxed) || crate::debug::moments::has_stop();
-    let is_focused = focus.is_some();
-    let focus = story.as_ref().and_then(|story| story.since_us).map(Duration::from_micros);
+    let stall_start = story.as_ref().and_then(|story| story.since_us).map(Duration::from_micros);
+    let new_focus = stall_start.filter(|_| focus.is_none() && record.dropped > 0);
+    let lacks_stacks = |mark: &&Mark| mark.dispatcher.as_ref().is_some_and(|dispatcher| dispatcher.lacks_stacks);
+    let stacks_around = mark.as_ref().filter(lacks_stacks).and_then(|mark| mark.event);
     let may_repeat = run.has_ended_cleanly() && !is_watched && size.allows_repetition(&run.stats);
-    if focus.is_some() && !is_focused && record.dropped > 0 && may_repeat {
-        let (again, _, focused) = attempt(job, RunOptions { focus, ..options });
+    if (new_focus.is_some() || stacks_around.is_some()) && may_repeat {
+        let (again, _, focused) = attempt(job, RunOptions { focus: focus.or(new_focus), stacks_around, ..options });
         if again.is_same_as(&run) {
             record = focused;
             (story, mark, account) = explain(&run, &mut record);
         }
     }
     let transcript = run.failure().map(|_| Transcript::of(&record));
-    (Report { story, mark, account, transcript, ..run.into() }, record)
+    let statement = mark.as_mut().and_then(Statement::of_dispatched);
+    (Report { story, mark, statement, account, transcript, ..run.into() }, record)
 }
 
 /// Repeats a recorded run up to the critical section of `change`, and returns the statement that makes that change.
@@ -179,6 +182,8 @@ struct RunOptions<'a> {
     size: RecordSize,
     /// The time around which events are kept even if the record overflows.
     focus: Option<Duration>,
+    /// The number of the event around which stacks are captured, instead of at the start of the run.
+    stacks_around: Option<u64>,
     watching: Watching,
     probe: Option<&'a Probe>,
     has_line_probes: bool,
@@ -194,7 +199,7 @@ impl<'a> RunOptions<'a> {
 
 /// Runs a job once, and returns the result with its trace and its recorded events.
 fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
-    let RunOptions { real, watching, focus, .. } = options;
+    let RunOptions { real, watching, focus, stacks_around, .. } = options;
     let artifacts = RunArtifacts { collector: options.is_brief.then_some(flood::watch), ..RunArtifacts::default() };
     let log = FindingLog::new(job.strictness);
     let decider = options.trial.map(|trial| Decider::new(trial.kept.clone()));
@@ -215,6 +220,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         crate::debug::moments::install();
         grading::events::follow_values();
         focus.into_iter().for_each(labsim::record::keep_around);
+        stacks_around.into_iter().for_each(labsim::record::flow::capture_stacks_around);
         let (test, setup) = (job.case.test, job.case.setup().under(job.seed));
         test.play(&Setup { watching, ..setup }, theirs, job.case.file.map(|file| &file.script));
     };

@@ -8,6 +8,7 @@
 //! | `decode/` | Decodes events into typed values. No other module looks up a field by name |
 //! | `links/` | Derives the links that can be computed only after the run has finished |
 //! | `trace.rs` | Finds the events that are linked to a given event |
+//! | `reactions.rs` | Finds all that a server does because of one input |
 //! | `server_groups.rs` | Finds the server groups and extracts each group's events |
 //! | `state_replay.rs` | Reconstructs the state of the servers from events |
 //! | `descriptions.rs` | Formats an event as a line of a log |
@@ -43,6 +44,7 @@ pub(crate) mod descriptions;
 mod links;
 mod log_filter;
 mod ndjson;
+mod reactions;
 mod read;
 pub(crate) mod sentences;
 mod server_groups;

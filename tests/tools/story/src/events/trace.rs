@@ -8,6 +8,7 @@ use grading::check::Finding;
 use labsim::record::Record;
 use raft_interface::{EntryId, ServerId, Term};
 
+use super::reactions::Reactions;
 use super::{Action, Key, Message, TypedEvent, What, cause_chains, descriptions, links};
 use crate::grouped;
 
@@ -25,6 +26,7 @@ pub(crate) struct Trace<'a> {
     nodes: Positions<Option<ServerId>>,
     /// For each thread, the indexes in `events` of its events.
     threads: Positions<u32>,
+    pub(super) reactions: OnceCell<Reactions>,
 }
 
 impl<'a> Trace<'a> {
@@ -32,7 +34,8 @@ impl<'a> Trace<'a> {
         let mut events = Vec::from_iter(record.events.iter().map(TypedEvent::decode));
         links::mark_elections(&mut events);
         links::mark_disk_owners(&mut events);
-        Self { record, events, calls: OnceCell::new(), nodes: OnceCell::new(), threads: OnceCell::new() }
+        let (calls, nodes, threads, reactions) = Default::default();
+        Self { record, events, calls, nodes, threads, reactions }
     }
 
     fn calls(&self) -> &BTreeMap<u64, Vec<usize>> {
@@ -123,7 +126,11 @@ impl<'a> Trace<'a> {
     }
 
     /// Returns the events of `thread` that have one of these `numbers`, in order.
-    pub(crate) fn of_thread(&'a self, thread: u32, numbers: Range<u64>) -> impl DoubleEndedIterator<Item = Event<'a>> {
+    pub(crate) fn of_thread(
+        &'a self,
+        thread: u32,
+        numbers: Range<u64>,
+    ) -> impl DoubleEndedIterator<Item = Event<'a>> + use<'a> {
         self.within(self.threads().get(&thread), numbers)
     }
 

@@ -88,10 +88,14 @@ fn role_change<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Act> {
     }
 }
 
-/// Returns the first critical section in the call of `function` that begins in the event `call`.
+/// Returns the first critical section in the call of `function` that begins in the event `call`. Another thread may
+/// serve that call.
 fn served<'a>(run: &'a Run<'a>, call: Event<'a>, function: &str) -> Option<Act> {
     let is_over = |event: Event<'_>| matches!(event.what, Return { .. } | Kill | Call { .. }) || event.is_input();
-    let section = run.trace.in_thread_after(call).take_while(|event| !is_over(event)).find(is!(Flow(Lock)))?;
+    let section = match run.trace.handover_of(call) {
+        Some(take) => run.section_after(take)?,
+        None => run.trace.in_thread_after(call).take_while(|event| !is_over(event)).find(is!(Flow(Lock)))?,
+    };
     Act::new(run, section, &format!("serves a call of `{function}`"))
 }
 

@@ -51,6 +51,7 @@ pub(crate) fn explainers(code: Code) -> &'static [Explainer] {
         LostRequestNotResent | CommandSentLate | RetryLate | SlowBacktracking => &[traffic::exchange],
         NeedlessSnapshot => &[traffic::exchange],
         BatchTooLong => &[traffic::long_batch],
+        RunawayElections => &[timers::last_elections],
         MessageStorm | MachineLimit => &[traffic::too_much, traffic::storm],
         LimitExceeded | SoftLimitExceeded => &[traffic::too_much, waste::longest_log],
         NoSnapshotMade | SnapshotNotInstalled => &[waste::longest_log],

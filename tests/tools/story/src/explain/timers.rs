@@ -3,7 +3,7 @@
 use grading::check::Code;
 use raft_interface::ServerId;
 
-use crate::events::What::{Boot, Deadline, Deliver, Restart, Timer};
+use crate::events::What::{Boot, Deadline, Deliver, Restart, Send, Timer};
 use crate::events::descriptions::seconds;
 use crate::events::{Body, Event, Message};
 use crate::facts::Run;
@@ -105,4 +105,11 @@ fn setting<'a>(run: &Run<'a>, server: ServerId, event: Event<'a>) -> Step {
 /// Explains an election timeout that is never randomized again, by showing the server's last elections.
 pub(super) fn repeated_elections<'a>(run: &'a Run<'a>) -> Option<Story> {
     Some(run.story_of_last(run.events_of(run.server()?).filter(|event| event.candidacy().is_some())))
+}
+
+/// Explains elections that follow each other without a wait, by showing the server's last vote requests to one peer.
+pub(super) fn last_elections<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let requests = run.events_of(run.server()?).filter(is!(Send(request) if request.asks_for_vote()));
+    let peer = requests.clone().next_back()?.sent()?.to;
+    Some(run.story_of_last(requests.filter(is!(Send(request) if request.to == peer))))
 }

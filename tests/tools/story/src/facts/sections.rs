@@ -1,19 +1,31 @@
 //! Finds the critical sections that handled or produced a message, using the order of events within each thread.
 
 use super::Run;
-use crate::events::Action::{Lock, Put, Spawn, Take};
+use crate::events::Action::{Lock, Spawn, Take};
 use crate::events::What::{Deadline, Flow, Invoke, Restart, Timer};
 use crate::events::{Event, Key};
 
 impl<'a> Run<'a> {
     /// Returns an event that locates the critical section which handled the message in `arrival`: the handler's last
-    /// change to the view, or else its first lock acquisition.
+    /// change to the view, or else its first lock acquisition. The handler may have passed the message to another thread.
     pub(crate) fn section_handling(&self, arrival: Event<'a>) -> Option<Event<'a>> {
+        if let Some(take) = self.trace.handover_of(arrival) {
+            return self.section_after(take);
+        }
         let handler = self.trace.in_thread_after(arrival).take_while(|event| event.sent().is_none());
         let change = handler.clone().filter(|event| event.is_change() || matches!(event.what, Deadline(_))).last();
         // Without a view, skip helpers that other threads call too, such as one that only checks for `kill`.
         let mut sections = handler.filter(is!(Flow(Lock)));
         change.or_else(|| sections.clone().find(|section| !self.is_lock_helper(section))).or_else(|| sections.next())
+    }
+
+    /// Locates the work on the message that `take` receives, like [`section_handling`](Self::section_handling). Later
+    /// sections may do unrelated work, so only the first one counts. Without any lock, returns `take` itself.
+    pub(crate) fn section_after(&self, take: Event<'a>) -> Option<Event<'a>> {
+        let mut share = self.trace.events_in(self.trace.share_of(take)?);
+        let Some(lock) = share.find(is!(Flow(Lock))) else { return Some(take) };
+        let section = share.take_while(|event| !event.does(Lock));
+        Some(section.filter(|event| event.is_change() || matches!(event.what, Deadline(_))).last().unwrap_or(lock))
     }
 
     /// Returns the student's critical section that deals with `input` on the server of the later event `until`. If the
@@ -62,15 +74,8 @@ impl<'a> Run<'a> {
         if self.trace.request_for(output).is_some_and(|request| request.thread != output.thread) {
             return Some(last);
         }
-        let put = self.put_behind(take).filter(|put| !put.is_in_raft())?;
+        let put = self.trace.linked(take, Key::PUT).filter(|put| !put.is_in_raft())?;
         self.trace.in_thread_before(put).find(|event| event.does(Lock) && !event.is_in_raft()).or(Some(put))
-    }
-
-    /// Returns the event that sent the message which `take` receives, relying on the channel's FIFO order.
-    fn put_behind(&self, take: Event<'a>) -> Option<Event<'a>> {
-        let on_channel = self.trace.before(take).rev().filter(|event| event.channel() == take.channel());
-        let position = on_channel.clone().filter(is!(Flow(Take))).count();
-        on_channel.filter(is!(Flow(Put))).nth(position)
     }
 
     /// Returns the event in which a handler's last wait before its `reply` timed out.

@@ -89,9 +89,11 @@ impl<'a> Stall<'a> {
     }
 
     /// Completes the clue for a repeated Raft request by marking the code that should have ended the repetition.
-    /// Returns `None` for ordinary heartbeats and elections, and for requests that were never answered.
+    /// Returns `None` for ordinary heartbeats and elections, and for requests that the network has lost.
     pub(super) fn repeated_raft_request(&self, all: &[Exchange<'a>], mut clue: Clue<'a>) -> Option<Clue<'a>> {
-        let last = all.iter().rfind(|exchange| exchange.answer.is_some())?;
+        let Some(last) = all.iter().rfind(|exchange| exchange.answer.is_some()) else {
+            return self.abandoned_request(all, clue);
+        };
         let first = all.iter().find(|exchange| exchange.outcome == last.outcome)?;
         let request = last.request;
         let sender = self.mark(self.step_choosing(first.send), "this leads to the repeated request");
@@ -136,6 +138,16 @@ impl<'a> Stall<'a> {
             _ => receiver,
         };
         Some(Clue { mark: mark.or(clue.mark), ..clue })
+    }
+
+    /// Completes the clue for requests that get no reply, if their server has passed one on and then dropped it.
+    fn abandoned_request(&self, all: &[Exchange<'a>], mut clue: Clue<'a>) -> Option<Clue<'a>> {
+        let is_abandoned = |call: &u64| self.trace.of_call(*call).any(|event| event.is_abandoned());
+        let call = all.iter().map(|exchange| exchange.request.call).find(is_abandoned)?;
+        let section = self.run.section_handling(self.trace.arrivals_of(call).next()?)?;
+        clue.lines.push(self.run.line(section, format!("{} handles the request", self.who(section))));
+        let mark = self.mark(section, "this handles the request, but its `Responder` is dropped without a reply");
+        Some(Clue { rank: Rank::RaftExchange, mark, ..clue })
     }
 
     /// Returns true if `event` gives the leader an entry that it should have sent in place of `heartbeat`.

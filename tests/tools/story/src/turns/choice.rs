@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use grading::check::{Code, Finding, Kind};
-use plumbing::listing_request::{Choice, ChosenTurn, DiskCopy, Relevance};
+use grading::check::{Class, Code, Finding, Kind};
+use plumbing::listing_request::{Choice, ChosenTurn, DiskCopy, Moment, Relevance};
 
 use super::Turns;
 use crate::events::Action::{Encode, Load, Lock, Put, Spawn, Take};
@@ -13,10 +13,14 @@ use crate::events::What::{
 };
 use crate::events::{Body, Event, Key, Trace, Wait, topology};
 use crate::facts::{Model, Run};
+use crate::frames::line_sending;
 use crate::{Mark, MarkKind, Story};
 
 /// The most turns that are added only because they are the latest of their kind.
 const LATEST_TURNS_MAX: usize = 8;
+
+/// The most shares of the decisive reaction that are examined.
+const SHARES_MAX: usize = 8;
 
 struct Chooser<'a> {
     turns: &'a Turns<'a>,
@@ -26,10 +30,10 @@ struct Chooser<'a> {
     chosen: Choice,
 }
 
-impl Turns<'_> {
+impl<'a> Turns<'a> {
     /// Chooses the turns behind `finding`, whose report has this `story` and this `mark`. The test has started
     /// with this number of `servers`.
-    pub fn of_failure(&self, servers: usize, finding: &Finding, story: &Story, mark: Option<&Mark>) -> Choice {
+    pub fn of_failure(&'a self, servers: usize, finding: &Finding, story: &Story, mark: Option<&Mark>) -> Choice {
         let trace = &self.trace;
         let model = Model::new(trace, topology(self.record, servers));
         let Some(run) = Run::new(&model, finding) else { return Choice::default() };
@@ -60,6 +64,15 @@ impl Turns<'_> {
             chooser.add_latest(&run);
         }
 
+        // What a reaction does after its mark matters only if the failure is that it has done too little.
+        let is_omission = finding.is_omission || finding.waited_since.is_some() || finding.class() == Class::Warning;
+        let reaction = marked.map(|marked| self.rest_of_reaction(marked, is_omission)).unwrap_or_default();
+        let dispatcher = mark.and_then(|mark| Some(mark.dispatcher.as_ref()?.place.clone()));
+
+        let late_leader = marked.filter(|_| finding.code == Code::CommandSentLate);
+        let request = late_leader.and_then(|it| trace.on_node_before(it).find(is!(What::Send(it) if it.is_request)));
+        let skipped = request.and_then(|request| line_sending(&run, request)).map(str::to_owned);
+
         let is_cited = |probe: &Event<'_>| steps.iter().any(|step| probe.is_caused_by(step));
         let failed_probe = run.before.iter().filter(is!(Probe { lacks: Some(_) })).find(is_cited);
         let copy = failed_probe.map(|probe| (probe, probe.node));
@@ -71,7 +84,20 @@ impl Turns<'_> {
         let stack = run.end.stack().into_iter().chain(finding.place.as_deref()).map(str::to_owned);
         let panic = self.moment(run.end).filter(|_| finding.kind == Kind::Panic).map(|end| (end.turn, stack.collect()));
         let is_of_clients = finding.kind == Kind::NotLinearizable;
-        Choice { copy, panic, is_of_clients, ..chooser.chosen }
+        Choice { reaction, dispatcher, skipped, is_omission, copy, panic, is_of_clients, ..chooser.chosen }
+    }
+
+    /// Returns the first moment of each share of the reaction that contains `marked`, apart from its own. Later shares
+    /// are included only if `has_later` is true.
+    fn rest_of_reaction(&'a self, marked: Event<'a>, has_later: bool) -> Vec<Moment> {
+        let trace = &self.trace;
+        let others = trace.reaction_with(marked).filter(|share| trace.share_of(marked) != Some(share));
+        let shares = others.filter(|share| has_later || share.events.start < marked.number);
+        // The test's announcement of a call precedes the turn that serves it.
+        let firsts = shares.filter_map(|share| {
+            trace.events_in(share).find(|it| it.node == marked.node && !matches!(it.what, Call { .. } | Kill))
+        });
+        firsts.take(SHARES_MAX).filter_map(|first| self.moment(first)).collect()
     }
 
     /// Chooses the turns that send, handle and receive the RPC with this number.
@@ -170,7 +196,13 @@ impl<'a> Chooser<'a> {
     fn add_latest(&mut self, run: &Run<'a>) -> Option<()> {
         let leader = || run.wins().next_back()?.node;
         let server = run.server().or_else(leader).or_else(|| run.before.iter().find_map(|event| event.node))?;
-        let events = run.events_of(server);
+        // The test's queries, such as `status`, are not work that the server has chosen to do.
+        let trace = self.trace;
+        let is_query = move |event: &Event<'a>| {
+            let input = trace.input_behind(event);
+            input.is_some_and(|input| input.thread != event.thread && input.does(Put))
+        };
+        let events = run.events_of(server).filter(move |event| !is_query(event));
         let effects =
             events.clone().filter(is!(What::Send(_) | Write { .. } | Compact { .. } | Flow(Spawn | Put | Encode)));
         self.add_latest_of_jobs(effects, Relevance::Related);
@@ -190,7 +222,7 @@ impl<'a> Chooser<'a> {
     fn add_call(&mut self, call: u64, relevance: Relevance) {
         for event in self.trace.of_call(call).filter(is!(What::Send(_) | Deliver(_) | NoReply { .. })) {
             self.add(event, relevance);
-            let worker = if event.sent().is_some() { self.producer_of(event) } else { self.consumer_of(event) };
+            let worker = if event.sent().is_some() { self.producer_of(event) } else { self.trace.handover_of(event) };
             if let Some(worker) = worker {
                 self.add(worker, relevance);
             }
@@ -203,16 +235,6 @@ impl<'a> Chooser<'a> {
             return None;
         }
         self.waker_of(send).or_else(|| self.trace.spawn_of(send.thread))
-    }
-
-    /// If the turn of `arrival` takes no lock but sends on a channel, returns the event that receives that message.
-    fn consumer_of(&self, arrival: Event<'a>) -> Option<Event<'a>> {
-        let put = self.rest_of_turn(arrival).find(is!(Flow(Lock | Put))).filter(is!(Flow(Put)))?;
-        let on_channel = |event: &Event<'_>| event.channel() == put.channel();
-        let earlier = self.trace.on_node_before(put).filter(on_channel);
-        let queued =
-            earlier.clone().filter(is!(Flow(Put))).count().checked_sub(earlier.filter(is!(Flow(Take))).count())?;
-        self.trace.on_node_after(put).filter(on_channel).filter(is!(Flow(Take))).nth(queued)
     }
 
     /// Returns the event of another thread that has ended the wait before the turn of `event`.
@@ -235,12 +257,18 @@ impl<'a> Chooser<'a> {
             }
             _ => None,
         };
-        let moment = self.turns.moment(inner.unwrap_or(event));
+        let served = matches!(event.what, Call { .. } | Kill | Compact { .. }).then(|| self.trace.handover_of(event));
+        let moment = self.turns.moment(served.flatten().or(inner).unwrap_or(event));
         self.chosen.turns.extend(moment.map(|moment| ChosenTurn { moment, relevance }));
     }
 
-    /// Returns the latest input up to `event` in its turn, or else the first one after it.
+    /// Returns the input that was passed on to the thread of `event`, or else the latest one up to `event` in its turn,
+    /// or else the first one after it.
     fn input_of(&self, event: Event<'a>) -> Option<Event<'a>> {
+        let input = self.trace.input_behind(event);
+        if input.and_then(|input| self.trace.handover_of(input)).is_some_and(|take| take.thread == event.thread) {
+            return input;
+        }
         let mut in_turn = [event].into_iter().chain(self.start_of_turn(event)).chain(self.rest_of_turn(event));
         in_turn.find(|event| {
             let is_of_test = matches!(event.what, Call { .. } | Compact { .. } | Kill | Invoke { .. });

@@ -2,38 +2,24 @@
 //!
 //! A source is named only if the record proves it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use plumbing::listing_request::{Carrier, Input, Moment, Source};
 use raft_interface::ServerId;
 
 use super::Turns;
-use crate::events::Action::{Load, Put, Take};
-use crate::events::What::{
-    Call, Compact, Deliver, Flow, Invoke, Kill, NoReply, Sync, ThreadBegin, Timer, Waits, Write,
-};
+use crate::events::Action::{Load, Take};
+use crate::events::What::{Call, Compact, Deliver, Flow, Invoke, Kill, NoReply, Sync, ThreadBegin, Timer, Write};
 use crate::events::sentences::{gist, quote, wakes_after};
-use crate::events::{Body, Event, Key, Wait};
-
-/// The messages that have been put into a channel, and not yet taken.
-#[derive(Default)]
-struct Queue<'a> {
-    puts: VecDeque<Event<'a>>,
-    /// True if a sender has had to wait since the channel was last empty.
-    has_blocked: bool,
-    /// True if several threads have sent since then. One of them may have overtaken another that was waiting.
-    has_rivals: bool,
-}
+use crate::events::{Body, Event, Key};
 
 impl<'a> Turns<'a> {
     /// Returns the inputs of all turns, in order.
     pub fn inputs(&'a self) -> Vec<Input> {
         let mut inputs = Vec::new();
-        let mut queues = BTreeMap::<u64, Queue<'_>>::new();
         let mut latest_of_threads = BTreeMap::new();
         for event in &self.trace.events {
             let previous = latest_of_threads.insert(event.thread, event);
-            let put = follow_channels(&mut queues, event, previous).filter(|_| self.trace.is_complete());
             let Some(moment) = self.moment(event) else { continue };
 
             let cause = self.cause_in(event).or_else(|| self.call_before(moment, previous?));
@@ -44,7 +30,7 @@ impl<'a> Turns<'a> {
                 Deliver(it) if it.is_request => self.trace.cause(event).zip(Some(Carrier::Request(it.call))),
                 Deliver(it) => self.trace.cause(event).zip(Some(Carrier::Reply(it.call))),
                 ThreadBegin => self.trace.spawn_of(event.thread).zip(Some(Carrier::Spawn)),
-                Flow(Take) => put.zip(Some(Carrier::Channel)),
+                Flow(Take) => self.trace.linked(event, Key::PUT).zip(Some(Carrier::Channel)),
                 Flow(Load) => self.last_save(event.node, event.number).zip(Some(Carrier::Disk)),
                 _ => None,
             };
@@ -65,7 +51,7 @@ impl<'a> Turns<'a> {
     }
 
     /// Describes `event` if it makes its thread run.
-    fn cause_in(&self, event: Event<'_>) -> Option<String> {
+    fn cause_in(&'a self, event: Event<'a>) -> Option<String> {
         let name = |node| self.trace.name(node);
         Some(match event.what {
             Deliver(it) if it.is_request => format!("handles call {} from {}: {}", it.call, name(it.from), gist(event)),
@@ -81,9 +67,25 @@ impl<'a> Turns<'a> {
             _ => match event.received_index() {
                 Some(index) if event.is_snapshot_message() => format!("receives a snapshot up to entry {index}"),
                 Some(index) => format!("receives entry {index}"),
-                None => event.does(Take).then(|| "receives a message from a channel".to_owned())?,
+                None if event.does(Take) => {
+                    self.forwarded_input(event).unwrap_or_else(|| "receives a message from a channel".to_owned())
+                }
+                None => return None,
             },
         })
+    }
+
+    /// Describes the input that `take` receives, if the input's own thread has only passed it on.
+    fn forwarded_input(&'a self, take: Event<'a>) -> Option<String> {
+        let input = self.trace.input_behind(take)?;
+        self.trace.handover_of(input).filter(|handover| handover.number == take.number)?;
+        match input.what {
+            Call { command, .. } => Some(format!("serves a call of `start` with `{}`", quote(command, None))),
+            Compact { index } => Some(format!("serves a call of `snapshot` with index {index}")),
+            Kill => Some("serves a call of `kill`".to_owned()),
+            Deliver(_) | NoReply { .. } => self.cause_in(input),
+            _ => None,
+        }
     }
 
     /// Describes the test's call, if the thread's `previous` event announces one and its turn begins at `moment`.
@@ -101,31 +103,4 @@ impl<'a> Turns<'a> {
         self.moment(previous).filter(|earlier| earlier.turn != moment.turn)?;
         Some(format!("is woken by `{}`", self.trace.thread_name(self.trace.linked(previous, Key::WOKEN_BY)?)))
     }
-}
-
-/// Updates `queues` for `event`, which follows `previous` in its thread. If it takes a message, returns who has put it.
-fn follow_channels<'a>(
-    queues: &mut BTreeMap<u64, Queue<'a>>,
-    event: Event<'a>,
-    previous: Option<Event<'a>>,
-) -> Option<Event<'a>> {
-    match event.what {
-        Flow(Put) if !event.is_unsent() => {
-            let queue = queues.entry(event.channel()?).or_default();
-            queue.has_rivals |= queue.puts.back().is_some_and(|earlier| earlier.thread != event.thread);
-            queue.puts.push_back(event);
-        }
-        Waits(Wait::Send) => queues.get_mut(&previous?.channel()?)?.has_blocked = true,
-        Flow(Take) => {
-            let channel = event.channel()?;
-            let queue = queues.get_mut(&channel)?;
-            let put = queue.puts.pop_front().filter(|_| !(queue.has_blocked && queue.has_rivals));
-            if queue.puts.is_empty() {
-                queues.remove(&channel);
-            }
-            return put;
-        }
-        _ => {}
-    }
-    None
 }

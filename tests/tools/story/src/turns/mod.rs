@@ -26,6 +26,17 @@ impl<'a> Turns<'a> {
         Self { record, trace: Trace::new(record), turn_of }
     }
 
+    /// Returns the events that have a turn, in order.
+    pub fn moments(&self) -> Vec<Moment> {
+        self.trace.events.iter().filter_map(|event| self.moment(event)).collect()
+    }
+
+    /// Returns the arrival of each request that its handler only passes on, and where another thread takes it.
+    pub fn handovers(&'a self) -> Vec<(u64, Moment)> {
+        let arrivals = self.trace.events.iter().filter(|event| event.arrived_request().is_some());
+        arrivals.filter_map(|arrival| Some((arrival.number, self.moment(self.trace.handover_of(arrival)?)?))).collect()
+    }
+
     fn moment(&self, event: Event<'_>) -> Option<Moment> {
         Some(Moment { turn: (self.turn_of)(event.number)?, event: event.number })
     }

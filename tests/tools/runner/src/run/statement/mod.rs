@@ -7,8 +7,11 @@
 //! 2. A second run probes that section, and compares the views before and after each write. It finds the [`Statement`].
 //! 3. A third run is recorded again, and its report and page mark the statement.
 //!
+//! In an event loop, `story` has already moved the mark from the lock call into a handler, or else `arms.rs` does.
+//!
 //! If any step finds nothing, the report marks the lock call. The finding's own location is never changed.
 
+mod arms;
 mod field;
 mod source;
 
@@ -28,6 +31,7 @@ use story::{Mark, MarkKind};
 
 use self::field::Field;
 use self::source::Access;
+use super::outline::Outline;
 use super::result::Report;
 use super::sources;
 
@@ -69,7 +73,8 @@ impl Change {
         let (field, missing) = Field::of(finding)?;
         let is_of_failure = report.run.finding() == Some(finding);
         let mark = report.mark.as_ref().filter(|_| is_of_failure);
-        let section = mark.map_or(&finding.place, |mark| &mark.place).as_deref()?;
+        let dispatcher = mark.and_then(|mark| mark.dispatcher.as_ref()).map(|dispatcher| &*dispatcher.place);
+        let section = dispatcher.or(mark.map_or(&finding.place, |mark| &mark.place).as_deref())?;
         let is_there = |event: &Event| event.text_of("place") == Some(section);
         let is_lock = |event: &Event| event.kind == flow::KIND && event.text_of("action") == Some("lock");
 
@@ -106,13 +111,51 @@ impl Change {
     /// Moves the mark of `report` from the critical section of this change to `statement`. The story keeps the lines
     /// that take the lock, because it describes the net effect of a section, to which other statements may contribute.
     pub(crate) fn mark(&self, statement: &Statement, report: &mut Report) {
+        // If the mark is in a handler, a statement in another function only calls that handler.
+        if self.is_of_failure && report.marked_statement().is_some_and(|marked| !marked.is_in_function_of(statement)) {
+            return;
+        }
         report.statement = Some(statement.clone());
         if self.is_of_failure {
             let place = Some(statement.place.clone());
             let label = statement.label.clone();
-            report.mark = Some(Mark { kind: MarkKind::Statement, event: Some(self.event), place, label });
+            report.mark =
+                Some(Mark { kind: MarkKind::Statement, event: Some(self.event), place, label, dispatcher: None });
         }
     }
+}
+
+impl Statement {
+    /// Returns the line of `mark` as a statement, if it is more specific than its dispatcher. If the record has found
+    /// no handler, the source may show one, and the mark then moves there.
+    pub(super) fn of_dispatched(mark: &mut Mark) -> Option<Self> {
+        let dispatcher = mark.dispatcher.as_ref()?;
+        if let Some((type_name, variant)) = &dispatcher.message {
+            let sources = crate_sources(Place::parse(&dispatcher.place).file);
+            mark.place = arms::handler(&sources, type_name, *variant as usize).or(mark.place.take());
+        }
+        let section = dispatcher.place.clone();
+        let place = mark.place.clone().filter(|place| *place != section)?;
+        Some(Self { place, label: mark.label.clone(), is_before_assignment: true, section })
+    }
+
+    fn is_in_function_of(&self, other: &Self) -> bool {
+        let function = |statement: &Self| {
+            let (file, line) = Place::parse(&statement.place).file_and_line()?;
+            let outline = Outline::of(&String::from_utf8_lossy(&sources::compiled_file(file)?));
+            Some((file.to_owned(), outline.function_start(line.checked_sub(1)?)))
+        };
+        function(self) == function(other)
+    }
+}
+
+/// Returns the path and the text of each Rust file in the crate that contains `file`.
+fn crate_sources(file: &str) -> Vec<(&'static str, String)> {
+    let folder = file.split_inclusive("/src/").next().unwrap_or(file);
+    let files = sources::listed_files().filter(|path| path.starts_with(folder) && path.ends_with(".rs"));
+    files
+        .filter_map(|path| Some((path, labsim::text::decode_lossy(&sources::compiled_file(path)?).to_string())))
+        .collect()
 }
 
 fn is_warning_of(event: &Event, warning: &Finding) -> bool {

@@ -68,6 +68,11 @@ impl<'a> TypedEvent<'a> {
         is_in_stage && matches!(self.what, What::Loss { is_request: false, .. })
     }
 
+    /// Returns true if this event loses a reply because the server has dropped its `Responder`.
+    pub(crate) fn is_abandoned(&self) -> bool {
+        self.is_loss_in_server() && self.explanation().is_some_and(|explanation| explanation.by == "handler")
+    }
+
     /// Returns true if this event records that a request arrived corrupted, so that its handler did not run.
     pub(crate) fn is_corrupt_request(&self) -> bool {
         self.is_loss_in_server() && self.explanation().is_some_and(|explanation| explanation.layer().is_some())

@@ -92,6 +92,8 @@ impl Key {
     pub(crate) const HANDLED_IN: Self = Self("handled_in");
     pub(crate) const INDEX: Self = Self("index");
     pub(crate) const MADE_IN: Self = Self("made_in");
+    /// The event that has sent the message which a `take` event receives.
+    pub(crate) const PUT: Self = Self("put");
     pub(crate) const REQUEST: Self = Self("request");
     pub(crate) const TERM: Self = Self("term");
     /// The event that spawned the thread, or the last critical section of the thread that last woke it.
@@ -116,6 +118,8 @@ accessors! {
     site: Option<&'a str> = Event::text_of("site");
     /// Returns the source lines of the thread's stack, outermost first.
     stack: Vec<&'a str> = texts("stack");
+    /// Returns true if the recorder would have captured this event's stack, but had already captured too many.
+    lacks_stack: bool = is("lacks_stack");
     /// Returns the digest of the event's payload, such as a command, a request or a snapshot.
     digest: Option<u64> = Event::number_of("digest");
     /// Returns the digests of the entries in the request that is sent in this event.
@@ -147,8 +151,6 @@ accessors! {
     wait_end: Option<Duration> = moment("until_us");
     /// Returns the index from which a follower's rejection asks the leader to retry.
     retry_hint: Option<Index> = Event::number_of("retry_at");
-    /// Returns true if the send that begins in this event has failed.
-    is_unsent: bool = is("is_unsent");
     channel: Option<u64> = Event::number_of("channel");
     /// Returns the finding that a `violation` or `warning` event stores.
     finding: Option<Finding> = structure("finding");
@@ -216,6 +218,11 @@ impl<'a> TypedEvent<'a> {
     /// Returns true if this event sends or receives an `ApplyMsg` on a channel.
     pub(crate) fn is_apply_message(&self) -> bool {
         self.raw.text_of("type").is_some_and(|name| name.ends_with("::ApplyMsg"))
+    }
+
+    /// Returns the type of the message that this event sends or receives on a channel, and the position of its variant.
+    pub(crate) fn variant(&self) -> Option<(&'a str, u64)> {
+        self.raw.text_of("type").zip(self.raw.number_of("variant"))
     }
 
     /// Returns true if a student's service receives an `ApplyMsg` in this event.
