@@ -170,7 +170,7 @@ impl ClientEnd {
     ///
     /// In a simulation, the call runs on a new thread whose name is given by `thread`. Over TCP, the callback runs on
     /// the connection's thread, or on the calling thread if the call fails immediately. The callback may acquire a
-    /// lock, but should not block on anything else. As with `call`, do not hold a lock when you call this method.
+    /// lock, but should not block on anything else. Do not call this method while holding a lock that other threads take.
     #[track_caller]
     pub fn call_then<A, R>(
         &self,
