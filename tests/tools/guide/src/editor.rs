@@ -245,7 +245,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_file_keeps_its_name_and_line(file in r"(C:)?[a-z /\\.-]{0,20}\.rs", line: u32, column: Option<u32>) {
+        fn any_file_keeps_its_name_and_line(file in r"(C:)?[a-z /\\.-]{0,20}\.rs", line: usize, column: Option<u32>) {
             let column = column.map_or(String::new(), |column| format!(":{column}"));
             prop_assert_eq!(Place::parse(&format!("{file}:{line}{column}")), Place { file, line });
         }
