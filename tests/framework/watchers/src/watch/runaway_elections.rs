@@ -13,8 +13,8 @@ use super::{MessageEvent, RaftMessage, millis};
 use testbed::check::{Code, Finding};
 
 /// The most elections that one server may start within `WINDOW`. A loop that polls every millisecond stays below it.
-const ELECTIONS_MAX: u64 = 2_000;
-const WINDOW: Duration = Duration::from_secs(1);
+const ELECTIONS_MAX: u64 = 200;
+const WINDOW: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Default)]
 pub(super) struct RunawayElections {

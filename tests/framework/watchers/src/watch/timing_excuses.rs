@@ -32,7 +32,8 @@ impl TimingExcuses {
     /// Returns true if a finding should be ignored because its server's clock drifted or the server was paused. A pause
     /// excuses findings until one election timeout after it ends, since a timer set earlier may expire until then.
     pub(super) fn cover(&self, finding: &Finding) -> bool {
-        let is_excusable = finding.class() != Class::Safety && !self.exceptions.contains(&finding.code);
+        let is_beyond_timing = finding.class() == Class::Safety || finding.code == Code::RunawayElections;
+        let is_excusable = !is_beyond_timing && !self.exceptions.contains(&finding.code);
         let Some(server) = finding.node.map(ServerId).filter(|_| is_excusable) else { return false };
         let is_near = |resumed: &Duration| {
             finding.since.unwrap_or(finding.at) <= resumed.saturating_add(student().election_timeout().end)
