@@ -102,6 +102,7 @@ pub fn publish<V: 'static>(value: impl FnOnce() -> V) {
     match mode() {
         Mode::Simulated => sim::with(|core| {
             core.observe(publish);
+            core.record_publication(place);
             core.settle_observed(place);
         }),
         Mode::Real | Mode::Outside => real::observe(publish),

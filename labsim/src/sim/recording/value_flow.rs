@@ -12,6 +12,7 @@
 //! | `load` | `digest` | a thread reads a file from its disk |
 //! | `call` | `digest`, `stack` | a thread sends a request |
 //! | `spawn` | `stack` | a thread spawns another one on its node |
+//! | `publish` | | a receiver has called `watch::publish`, which ends its work like an unlock |
 //! | `draw` | `stack` | a receiver draws a random duration, as it does to restart a timer |
 //!
 //! A channel accepts any type, so only the type's name and the position of an enum's variant are known. `waker` is the
@@ -191,6 +192,13 @@ impl Core {
     /// Returns the running thread's stack as the field of an event, if `flow` events are recorded.
     pub(in crate::sim) fn stack_field(&self) -> Option<Field> {
         self.recording.value_flow.borrow_mut().as_mut()?.capture_stack()
+    }
+
+    /// Records that the line `place` has published a value without a lock, if its thread is a receiver.
+    pub(crate) fn record_publication(&self, place: CallSite) {
+        if self.config.record && self.is_receiver() {
+            self.record_flow("publish", place, &|_| Vec::new());
+        }
     }
 
     fn is_receiver(&self) -> bool {

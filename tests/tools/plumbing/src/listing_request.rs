@@ -125,7 +125,7 @@ pub struct Choice {
     pub mark: Option<String>,
     /// What is missing after the marked statement, if its change is not wrong in itself.
     pub missing: Option<String>,
-    /// A word in the usual names of the field that the failure is about, if the view shows it changing in the marked turn.
+    /// A word in the usual names of the field that the failure is about, if the marked turn may change it.
     pub field_word: Option<String>,
     /// The turn that panics, with the source lines of its stack.
     pub panic: Option<(Turn, Vec<String>)>,

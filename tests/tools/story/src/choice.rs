@@ -88,7 +88,8 @@ fn with_event<'a>(run: &Run<'a>, steps: &[Step], mark: Mark) -> Mark {
     let cited = steps.iter().rev().filter_map(|step| run.trace.event(step.event));
     let since_input = |step: Event<'a>| {
         let earlier = run.trace.in_thread_before(step).take_while(|event| !event.is_input());
-        [step].into_iter().chain(earlier)
+        let handling = run.trace.handover_of(step).and_then(|take| run.section_after(take));
+        [step].into_iter().chain(earlier).chain(handling)
     };
     let event = cited.flat_map(since_input).find(is_there).or_else(|| run.before.iter().rfind(is_there));
     Mark { event: event.map(|event| event.number), ..mark }

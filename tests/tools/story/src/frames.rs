@@ -10,7 +10,7 @@ use std::mem::discriminant;
 
 use plumbing::place::Place;
 
-use crate::events::Action::{Lock, Take};
+use crate::events::Action::{Lock, Publish, Take};
 use crate::events::What::{
     Append, Applied, Call, Compact, Deliver, Flow, Kill, NoReply, Snapshot, Term, Timer, Truncate, Vote, Write,
 };
@@ -42,7 +42,7 @@ fn refined<'a>(run: &Run<'a>, mark: &Mark) -> Option<Mark> {
         None if !has_own_label && run.finding.quoted.is_some() => return None,
         None => {
             let start = dispatch_at(run, event, place)?;
-            let frame = frame_changing(run, start, event).or_else(|| deepest_frame(run, work_from(run, start)));
+            let frame = frame_changing(run, start, event).or_else(|| deepest_frame(run, start));
             (start, frame, frame.is_none() && work_from(run, start).any(|effect| effect.lacks_stack()))
         }
     };
@@ -51,7 +51,7 @@ fn refined<'a>(run: &Run<'a>, mark: &Mark) -> Option<Mark> {
     Some(Mark {
         kind: if has_own_label { mark.kind } else { MarkKind::Action },
         event: Some(if event.thread == start.thread { event.number } else { start.number }),
-        place: Some(frame.map_or(place, |frame| frame.place).to_owned()),
+        place: Some(frame.map(|frame| frame.place).or(start.place())?.to_owned()),
         label: if has_own_label { mark.label.clone() } else { occasion(run, start) },
         dispatcher: Some(Dispatcher { place: start.place()?.to_owned(), message, lacks_stacks }),
     })
@@ -61,10 +61,12 @@ fn refined<'a>(run: &Run<'a>, mark: &Mark) -> Option<Mark> {
 pub(crate) fn refine_step(run: &Run<'_>, step: &mut Step) {
     let Some((event, place)) = run.trace.event(step.event).zip(step.place.as_deref()) else { return };
     let frame = if let Some(effect) = effect_at(run, event, place) {
-        frame_of(run, effect)
+        // The effect's own line is still better than none.
+        let Some(frame) = frame_of(run, effect) else { return };
+        Some(frame)
     } else if let Some(start) = dispatch_at(run, event, place) {
         // The line of another effect would seem to make the change.
-        let any = || deepest_frame(run, work_from(run, start)).filter(|_| !event.names_server());
+        let any = || deepest_frame(run, start).filter(|_| !event.names_server());
         frame_changing(run, start, event).or_else(any)
     } else {
         return;
@@ -94,23 +96,26 @@ fn effects_behind<'a>(run: &Run<'a>, event: Event<'a>) -> impl Iterator<Item = E
 }
 
 /// Returns the event that begins the work on `event`, if it is at `place`, and that line serves several kinds of inputs.
+/// A thread that takes no lock is located by its spawn, which serves every input.
 fn dispatch_at<'a>(run: &Run<'a>, event: Event<'a>, place: &str) -> Option<Event<'a>> {
     let mut own = [event].into_iter().chain(run.trace.in_thread_before(event));
-    let start = own.find(|start| begins_work(start) && is_on_line(start.place(), place))?;
+    let is_spawn = run.trace.spawn_of(event.thread).is_some_and(|spawn| is_on_line(spawn.place(), place));
+    let start = own.find(|start| begins_work(start) && (is_spawn || is_on_line(start.place(), place)))?;
     let kind = |event: Event<'a>| {
         let input = run.trace.input_behind(event)?;
         Some((discriminant(&input.what), input.arrived().map(|message| (message.method, message.is_request))))
     };
-    (is_loop(run, start) && alike(run, start).any(|other| kind(other) != kind(start))).then_some(start)
+    let serves_several = || is_spawn || alike(run, start).any(|other| kind(other) != kind(start));
+    (is_loop(run, start) && serves_several()).then_some(start)
 }
 
 fn is_on_line(own: Option<&str>, place: &str) -> bool {
     own.is_some_and(|own| Place::parse(own).without_column() == Place::parse(place).without_column())
 }
 
-/// Returns true if `event` takes a lock or an input.
+/// Returns true if `event` takes a lock or an input, or has published the result of earlier work.
 fn begins_work(event: Event<'_>) -> bool {
-    matches!(event.what, Flow(Lock | Take) | Timer { .. })
+    matches!(event.what, Flow(Lock | Take | Publish) | Timer { .. })
 }
 
 fn start_before<'a>(run: &Run<'a>, effect: Event<'a>) -> Option<Event<'a>> {
@@ -149,8 +154,14 @@ fn frame_changing<'a>(run: &Run<'a>, start: Event<'a>, change: Event<'a>) -> Opt
     frame_of(run, effect?).filter(|frame| frame.is_in_handler)
 }
 
-/// Returns the first frame of `effects` that is in a handler, or else the first one.
-fn deepest_frame<'a>(run: &Run<'a>, effects: impl Iterator<Item = Event<'a>>) -> Option<Frame<'a>> {
+/// Returns the first frame of the work from `start` that is in a handler, or else the first one.
+fn deepest_frame<'a>(run: &Run<'a>, start: Event<'a>) -> Option<Frame<'a>> {
+    // Without a lock, the work on a message runs into whatever the loop also does after a timeout.
+    let timeouts =
+        run.trace.of_thread(start.thread, 0..u64::MAX).filter(|it| start.does(Take) && matches!(it.what, Timer { .. }));
+    let routine =
+        BTreeSet::from_iter(timeouts.flat_map(|timeout| work_from(run, timeout)).map(|effect| effect.stack()));
+    let effects = work_from(run, start).take_while(|it| it.stack().is_empty() || !routine.contains(&it.stack()));
     let mut frames = effects.filter_map(|effect| frame_of(run, effect));
     let first = frames.next()?;
     Some([first].into_iter().chain(frames).find(|frame| frame.is_in_handler).unwrap_or(first))

@@ -53,6 +53,8 @@ pub(super) struct Decision {
     pub(super) end: Option<usize>,
     /// True if the turn ends normally, and no line is marked, or only the one at which the thread waits.
     pub(super) is_inconclusive: bool,
+    /// True if the marked line is not known to make the change that the report is about.
+    pub(super) is_beside_change: bool,
 }
 
 /// Returns the turns that have any hits, in descending order of importance.
@@ -168,6 +170,7 @@ impl Decision {
             Some((hit, line)) => Self::at(recorded, steps, hit, line),
             None => Self::default(),
         };
+        decision.is_beside_change = write.is_none();
         // Only a known write narrows the search. If something is missing, the work after the handler may have omitted it.
         if write.is_none() || is_omission {
             decision.roots.extend(latest_roots(steps, |hit| in_handler[hit]));

@@ -251,6 +251,7 @@ impl<'r> Lister<'_, 'r> {
 
         if let Some((missing, mark)) = self.choice.missing.as_ref().zip(section.mark)
             && relevance == Relevance::Marked
+            && !decision.is_beside_change
             && let Content::Code { notes, .. } = &mut section.rows[mark].content
         {
             notes.add_remark(format!("but {missing}"));

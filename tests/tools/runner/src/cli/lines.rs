@@ -200,7 +200,7 @@ fn choice_for_failure(report: &Report, turns: &Turns<'_>) -> Result<Choice, Stri
     Ok(Choice {
         mark: report.marked_place().map(str::to_owned),
         missing: report.marked_statement().and(report.change.as_ref()).and_then(|it| it.missing()).map(str::to_owned),
-        field_word: report.change.as_ref().and_then(|change| change.field_word()).map(str::to_owned),
+        field_word: crate::run::statement::field_word(report).map(str::to_owned),
         tested_crate: provided_code::crate_of(report.run.job.case.test.part.name).map(str::to_owned),
         ..turns.of_failure(report.run.stats.servers, finding, story, report.mark.as_ref())
     })

@@ -1,7 +1,7 @@
 //! Finds the critical sections that handled or produced a message, using the order of events within each thread.
 
 use super::Run;
-use crate::events::Action::{Lock, Spawn, Take};
+use crate::events::Action::{Lock, Publish, Spawn, Take};
 use crate::events::What::{Deadline, Flow, Invoke, Restart, Timer};
 use crate::events::{Event, Key};
 
@@ -22,7 +22,7 @@ impl<'a> Run<'a> {
     /// Locates the work on the message that `take` receives, like [`section_handling`](Self::section_handling). Later
     /// sections may do unrelated work, so only the first one counts. Without any lock, returns `take` itself.
     pub(crate) fn section_after(&self, take: Event<'a>) -> Option<Event<'a>> {
-        let mut share = self.trace.events_in(self.trace.share_of(take)?);
+        let mut share = self.trace.events_in(self.trace.share_of(take)?).take_while(|event| !event.does(Publish));
         let Some(lock) = share.find(is!(Flow(Lock))) else { return Some(take) };
         let section = share.take_while(|event| !event.does(Lock));
         Some(section.filter(|event| event.is_change() || matches!(event.what, Deadline(_))).last().unwrap_or(lock))

@@ -121,6 +121,11 @@ impl<'a> Stall<'a> {
         let step = timeout.or(result).or_else(|| self.run.section_handling(arrival))?;
         let deed = match timeout.map(|timer| &timer.what) {
             Some(What::Timer { waited }) => &format!("wakes after {} ms, and answers", waited.as_millis()),
+            _ if step.thread != arrival.thread
+                && self.trace.input_behind(step).is_some_and(|it| it.number != arrival.number) =>
+            {
+                "answers the request"
+            }
             _ => "handles the request",
         };
         let mark = self.mark(step, "this answers the repeated request")?;

@@ -65,8 +65,9 @@ impl<'a> Turns<'a> {
         }
 
         // What a reaction does after its mark matters only if the failure is that it has done too little.
-        let is_omission = finding.is_omission || finding.waited_since.is_some() || finding.class() == Class::Warning;
-        let reaction = marked.map(|marked| self.rest_of_reaction(marked, is_omission)).unwrap_or_default();
+        let is_incomplete = finding.is_omission || finding.class() == Class::Warning;
+        let reaction = marked.map(|marked| self.rest_of_reaction(marked, is_incomplete)).unwrap_or_default();
+        let is_omission = is_incomplete || finding.waited_since.is_some();
         let dispatcher = mark.and_then(|mark| Some(mark.dispatcher.as_ref()?.place.clone()));
 
         let late_leader = marked.filter(|_| finding.code == Code::CommandSentLate);
@@ -87,12 +88,15 @@ impl<'a> Turns<'a> {
         Choice { reaction, dispatcher, skipped, is_omission, copy, panic, is_of_clients, ..chooser.chosen }
     }
 
-    /// Returns the first moment of each share of the reaction that contains `marked`, apart from its own. Later shares
-    /// are included only if `has_later` is true.
+    /// Returns the first moment of each share of the reaction that contains `marked`, apart from its own. Unless
+    /// `has_later` is true, these are only the shares that may have led to it.
     fn rest_of_reaction(&'a self, marked: Event<'a>, has_later: bool) -> Vec<Moment> {
         let trace = &self.trace;
         let others = trace.reaction_with(marked).filter(|share| trace.share_of(marked) != Some(share));
-        let shares = others.filter(|share| has_later || share.events.start < marked.number);
+        let passes_on = |event: Event<'_>| {
+            event.number < marked.number && (matches!(event.what, Flow(Put | Spawn)) || event.notifies())
+        };
+        let shares = others.filter(|share| has_later || trace.events_in(share).any(passes_on));
         // The test's announcement of a call precedes the turn that serves it.
         let firsts = shares.filter_map(|share| {
             trace.events_in(share).find(|it| it.node == marked.node && !matches!(it.what, Call { .. } | Kill))

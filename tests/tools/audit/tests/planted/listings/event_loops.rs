@@ -117,6 +117,8 @@ fn elections_without_a_wait_end_the_run() {
     with_changes(&[["election.rs", "self.role = Role::candidate();", ""]], |lab| {
         let report = lab.run("run initial_election_2a --seed 0").has(&["error[runaway-elections]"]);
         report.has(&["--> raft/src/election.rs"]).lacks("CPU");
+        // This step speeds up a clock, which excuses other findings about timing.
+        lab.run("run step_heartbeats_2a --seed 0").has(&["error[runaway-elections]"]);
     });
 }
 
@@ -130,20 +132,59 @@ fn heartbeats_without_a_wait_end_the_run() {
 
 #[test]
 #[ignore = "builds a scratch copy of the workspace"]
-fn a_loop_that_publishes_without_a_lock_passes() {
-    let publish = "labsim::watch::publish(|| publisher.publish(state.view()));";
+fn a_heartbeat_that_keeps_the_timer_is_marked_instead_of_the_last_reset() {
+    with_changes(&[["state.rs", "self.role = Role::follower();\n        true", "true"]], |lab| {
+        lab.marks("initial_election_2a --seed 0 --strict", "replication.rs", "fn answer_append_entries");
+    });
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn a_condition_is_not_said_to_make_an_unsaved_change() {
+    let answer = "let reply = self.answer_append_entries(&args);";
+    with_changes(&[["event_loop.rs", &format!("{answer}\n                self.storage.sync();"), answer]], |lab| {
+        let listing = lab.list_failure("persist2_2c").has(&["responder.send(reply);"]);
+        listing.lacks("no; but a restart would lose the change");
+    });
+}
+
+const PUBLISH: &str = "labsim::watch::publish(|| publisher.publish(state.view()));";
+
+/// Like [`with_changes`], but the loop has no lock, and publishes its view itself.
+fn without_lock(changes: &[[&str; 3]], check: impl FnOnce(&Lab) + Send) {
     let start = "let mut publisher = crate::publish::Publisher::default();\n    loop {";
-    let handle = format!("let flow = state.handle(event);\n{publish}\nif flow.is_break() {{");
-    let changes = [
+    let handle = format!("let flow = state.handle(event);\n{PUBLISH}\nif flow.is_break() {{");
+    let design = [
         ["peer.rs", "let state = Mutex::observed(state, Publisher::observer());", ""],
         ["publish.rs", "    fn publish(", "    pub(crate) fn publish("],
         ["event_loop.rs", "state: Mutex<State>", "mut state: State"],
         ["event_loop.rs", "loop {", start],
-        ["event_loop.rs", "state.lock().tick();", &format!("state.tick();\n{publish}")],
+        ["event_loop.rs", "state.lock().tick();", &format!("state.tick();\n{PUBLISH}")],
         ["event_loop.rs", "if state.lock().handle(event).is_break() {", &handle],
     ];
-    with_changes(&changes, |lab| {
-        // These tests pause servers, and its replies leave before its views do.
-        assert_eq!(lab.run("run 2b swarm_2c swarm_2d --strict --seeds 5").code, 0);
+    with_changes(&[&design, changes].concat(), check);
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn a_loop_that_publishes_without_a_lock_passes() {
+    // These tests pause servers, and its replies leave before its views do.
+    without_lock(&[], |lab| assert_eq!(lab.run("run 2b swarm_2c swarm_2d --strict --seeds 5").code, 0));
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn without_a_lock_a_wrong_match_index_is_marked_in_its_handler() {
+    without_lock(&[["replication.rs", "record_accepted(sent.last)", "record_accepted(sent.last + 1)"]], |lab| {
+        lab.marks("basic_agree_2b --seed 0", "replication.rs", "fn handle_append_reply");
+        lab.list_failure("basic_agree_2b").has(&["> progress.rs", "self.matched = ", "0 -> 1"]);
+    });
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn without_a_lock_a_resend_is_not_said_to_handle_the_reply() {
+    without_lock(&[["progress.rs", "self.next = retry_at.clamp(self.matched + 1, prev);", ""]], |lab| {
+        lab.marks("step_backs_up_2b --seed 0", "replication.rs", "fn handle_append_reply");
     });
 }

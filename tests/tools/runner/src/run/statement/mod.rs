@@ -99,11 +99,6 @@ impl Change {
         })
     }
 
-    /// Returns a word in the usual names of the field, unless the change is about a warning.
-    pub(crate) fn field_word(&self) -> Option<&'static str> {
-        self.field.word().filter(|_| self.is_of_failure)
-    }
-
     pub(crate) fn missing(&self) -> Option<&str> {
         self.missing.as_deref()
     }
@@ -147,6 +142,14 @@ impl Statement {
         };
         function(self) == function(other)
     }
+}
+
+/// Returns a word in the usual names of the field that the failure of `report` is about, if the marked work may change it.
+pub(crate) fn field_word(report: &Report) -> Option<&'static str> {
+    let is_in_section = report.change.as_ref().is_some_and(|change| change.is_of_failure);
+    // An event loop may have no critical sections.
+    let is_dispatched = report.mark.as_ref().is_some_and(|mark| mark.dispatcher.is_some());
+    Field::of(report.run.finding()?)?.0.word().filter(|_| is_in_section || is_dispatched)
 }
 
 /// Returns the path and the text of each Rust file in the crate that contains `file`.

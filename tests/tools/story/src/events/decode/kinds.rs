@@ -119,6 +119,7 @@ fn action(name: &str) -> Action {
         "load" => Action::Load,
         "call" => Action::Request,
         "spawn" => Action::Spawn,
+        "publish" => Action::Publish,
         _ => Action::Other,
     }
 }

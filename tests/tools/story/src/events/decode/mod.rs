@@ -135,6 +135,7 @@ pub(crate) enum Action {
     Load,
     Request,
     Spawn,
+    Publish,
     Other,
 }
 
