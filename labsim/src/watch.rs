@@ -17,7 +17,6 @@ use crate::base::execution_mode::{Mode, mode};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::NodeId;
 use crate::sim::{self, Core};
-use crate::thread::ThreadId;
 use crate::world::watchers::Listener;
 use crate::{dispatch, real};
 
@@ -209,14 +208,6 @@ pub fn waiting_thread_infos(node: NodeId) -> Vec<WaitingThread> {
 /// simulation. This is not a simulator operation.
 pub fn is_lock_held_on(node: NodeId) -> Option<bool> {
     dispatch::in_simulation(|core| core.is_lock_held_on(node))
-}
-
-/// Returns whether `thread` is waiting for a message, a notification or a timer. Returns `None` outside a simulation.
-/// This is not a simulator operation.
-#[doc(hidden)]
-pub fn awaits_input(thread: ThreadId) -> Option<bool> {
-    let serial = thread.serial()?;
-    dispatch::in_simulation(|core| core.awaits_input(serial))
 }
 
 /// Installs a callback that decides whether a [`Hazard`], such as blocking while holding a lock, fails the run.

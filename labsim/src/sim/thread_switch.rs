@@ -196,8 +196,8 @@ impl Core {
         observer()
     }
 
-    /// Applies the effects of an observer callback, after any lock that it observes is released. If the callback has failed the
-    /// run, or has crashed or paused a node, the running thread stops or is suspended here.
+    /// Applies the effects of an observer callback, after any lock that it observes is released. If the callback has
+    /// failed the run, or has crashed or paused a node, the running thread stops or is suspended here.
     pub(crate) fn settle_observed(&self, place: CallSite) {
         if self.must_not_switch() {
             return;

@@ -48,9 +48,12 @@ enum Id {
 }
 
 impl ThreadId {
-    /// Returns the serial number of a simulated thread.
-    pub(crate) fn serial(self) -> Option<u32> {
-        if let Id::Simulated(serial) = self.0 { Some(serial) } else { None }
+    /// Returns whether the thread is waiting for a message, a notification or a timer. Returns `None` outside a
+    /// simulation. This is not a simulator operation.
+    #[doc(hidden)]
+    pub fn awaits_input(self) -> Option<bool> {
+        let Id::Simulated(serial) = self.0 else { return None };
+        crate::dispatch::in_simulation(|core| core.awaits_input(serial))
     }
 }
 

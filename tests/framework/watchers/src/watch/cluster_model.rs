@@ -252,7 +252,7 @@ impl ClusterModel {
     pub(super) fn update_staleness(&mut self, sender: ServerId) -> bool {
         let is_locked = self.has_views && labsim::watch::is_lock_held_on(self.group.node(sender)).unwrap_or(true);
         let server = &mut self.servers[sender.0 as usize];
-        let is_changing = is_locked || server.publisher.and_then(labsim::watch::awaits_input) == Some(false);
+        let is_changing = is_locked || server.publisher.and_then(labsim::thread::ThreadId::awaits_input) == Some(false);
         // If a server crashed in a critical section, its view stays stale until it publishes one after its restart.
         server.is_stale = is_changing || server.is_stale && (server.is_down || server.last_view.is_none());
         server.is_stale

@@ -158,7 +158,7 @@ mod tests {
     fn mutated(body: &str) -> Vec<String> {
         let source = format!("const N: u8 = 2 - 1;\nfn f() {{\n{body}\n}}\n");
         let mutants = mutants_of("f.rs", &source).unwrap().into_iter().map(|(_, edit)| edit.apply(&source).unwrap());
-        mutants.map(|text| text.split_once('{').unwrap().1.trim_end_matches("}\n").trim().to_owned()).collect()
+        mutants.map(|text| text.split_once('{').unwrap().1.strip_suffix("}\n").unwrap().trim().to_owned()).collect()
     }
 
     #[test]
