@@ -53,7 +53,7 @@ impl Network {
 
     fn call<A, R>(&self, peer: ServerId, method: &'static str, args: A, event: impl FnOnce(R) -> Event + Send + 'static)
     where
-        A: Serialize + Message + Send,
+        A: Message + Send + Serialize,
         R: DeserializeOwned + Message,
     {
         let events = self.events.clone();
