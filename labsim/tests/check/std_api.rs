@@ -33,13 +33,13 @@ macro_rules! programs {
 
             pub(super) fn traits() {
                 implement!([Send + Sync + Unpin + UnwindSafe + RefUnwindSafe + Debug]
-                    Mutex<u8>, RwLock<u8>, Barrier, BarrierWaitResult, WaitTimeoutResult, Once, OnceLock<u8>,
+                    Mutex<u8>, RwLock<u8>, BarrierWaitResult, WaitTimeoutResult, Once, OnceLock<u8>,
                     LazyLock<u8>, AtomicBool, AtomicU32, AtomicPtr<u8>, mpsc::Sender<u8>, mpsc::SyncSender<u8>,
                     thread::Thread, thread::Builder, thread::LocalKey<u8>);
-                implement!([Send + Sync + Unpin + Debug] Condvar);
-                // On macOS, std's own `Condvar` lacks these traits.
+                implement!([Send + Sync + Unpin + Debug] Condvar, Barrier);
+                // On macOS, std's own `Condvar` and `Barrier` lack these traits.
                 #[cfg(not(target_os = "macos"))]
-                implement!([UnwindSafe + RefUnwindSafe] Condvar);
+                implement!([UnwindSafe + RefUnwindSafe] Condvar, Barrier);
                 implement!([Send + Unpin + UnwindSafe + RefUnwindSafe + Debug] mpsc::Receiver<u8>, mpsc::IntoIter<u8>);
                 implement!([Send + Sync + Unpin + Debug] thread::JoinHandle<u8>, thread::ScopedJoinHandle<u8>);
                 implement!([Send + Sync + Debug] Mutex<Cell<u8>>, mpsc::Sender<Cell<u8>>, thread::JoinHandle<Cell<u8>>);
