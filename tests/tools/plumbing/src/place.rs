@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     fn a_library_is_outside_the_workspace_on_every_system() {
-        for text in ["/home/a/serde/src/lib.rs:3", "C:/Users/a/serde/src/lib.rs:3", "library/core/src/option.rs:3:1"] {
+        for text in ["/deps/serde/src/lib.rs:3", "C:/deps/serde/src/lib.rs:3", "library/core/src/option.rs:3:1"] {
             assert!(!Place::parse(text).is_in_workspace(), "{text}");
         }
         assert!(Place::parse("raft/src/lib.rs:3:1").is_in_workspace());
