@@ -206,8 +206,8 @@ impl<T> Sender<T> {
             SenderKind::Simulated(channel) => sim::inside(place, |core| {
                 core.point(place);
                 let serial = channel.owner.in_simulation(core, place);
-                let put = core.record_put(serial, &message, place);
-                channel.send(core, message, timeout, place).inspect_err(|_| core.record_unsent(put))
+                core.record_put(serial, &message, place);
+                channel.send(core, message, timeout, place)
             }),
             SenderKind::Real(tx, None) => os_threads::send(tx, message, timeout),
             SenderKind::Real(tx, Some(gate)) => gate.send(tx, message, timeout),

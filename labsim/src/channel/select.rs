@@ -347,8 +347,8 @@ impl SelectedOperation<'_> {
             (State::Simulated(end, _, claim), SenderKind::Simulated(channel)) if end == address(tx) => {
                 let place = Location::caller();
                 let sent = sim::inside(place, |core| {
-                    let put = core.record_put(channel.owner.in_simulation(core, place), &message, place);
-                    channel.finish_send(core, claim, message, place).inspect_err(|_| core.record_unsent(put))
+                    core.record_put(channel.owner.in_simulation(core, place), &message, place);
+                    channel.finish_send(core, claim, message, place)
                 });
                 sent.map_err(|error| SendError(error.into_inner()))
             }

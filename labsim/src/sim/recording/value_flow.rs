@@ -7,7 +7,7 @@
 //! |---|---|---|
 //! | `lock` | `lock`; `notifies`, if the thread notifies a `Condvar` before its next section | a critical section begins, or resumes after a wait |
 //! | `wait` | `waits_for`; `until_us`, if the wait has ended; `woken_by`, if a thread ended it | a thread sleeps, or blocks on anything but a lock |
-//! | `put`, `take` | `channel`, `type`, `variant`; `is_unsent`, if the send has failed; `put`, the event that has sent a received message | a thread starts sending on a channel, or has received a message |
+//! | `put`, `take` | `channel`, `type`, `variant`; `put`, the event that has sent a received message | a thread starts sending on a channel, or has received a message |
 //! | `encode`, `decode` | `digest` | labrpc converts a value to bytes, or back |
 //! | `load` | `digest` | a thread reads a file from its disk |
 //! | `call` | `digest`, `stack` | a thread sends a request |
@@ -222,23 +222,20 @@ impl Core {
         }
     }
 
-    /// Records that the running thread begins to send `message` on the channel with this serial number. Returns the
-    /// event's number.
+    /// Records that the running thread begins to send `message` on the channel with this serial number.
     #[inline]
-    pub(crate) fn record_put<T>(&self, channel: u32, message: &T, place: CallSite) -> Option<u64> {
-        if !self.config.record {
-            return None;
+    pub(crate) fn record_put<T>(&self, channel: u32, message: &T, place: CallSite) {
+        if self.config.record {
+            self.record_untyped_put(transfer_fields(channel, message), place);
         }
-        self.record_untyped_put(transfer_fields(channel, message), place)
     }
 
     #[cold]
-    fn record_untyped_put(&self, fields: Vec<Field>, place: CallSite) -> Option<u64> {
+    fn record_untyped_put(&self, fields: Vec<Field>, place: CallSite) {
         let event = self.record_flow("put", place, &|_| fields.clone());
         if let Some(thread) = self.threads.borrow_mut().slots.get_mut(self.running.slot() as usize) {
             thread.sending = event.map_or_else(Put::default, |event| Put { event, cause: thread.cause });
         }
-        event
     }
 
     /// Returns the origin of the message that the running thread is sending. A channel keeps it with the message.
@@ -278,14 +275,6 @@ impl Core {
             thread.cause = put.cause;
         }
         Some(())
-    }
-
-    /// Records that the send which began with the event `put` has failed.
-    #[cold]
-    pub(crate) fn record_unsent(&self, put: Option<u64>) {
-        if let Some(put) = put {
-            self.world.record.lock().amend(put, vec![("is_unsent", true.into())]);
-        }
     }
 
     /// Records a `flow` event and returns its number, unless `place` is in provided code.
