@@ -87,8 +87,8 @@ pub(super) fn add_failure(failed: FailedTest) {
     }
 }
 
-/// Repeats in full the tests that were cut short, until none of them ranks before the first failure. The report is then
-/// the same as if no test had been cut short. Returns the last failure that this has found.
+/// Repeats in full the runs that were cut short, until none of them ranks before the first failure. Their tests' other
+/// seeds are not run, because each may take a full wait. Returns the last failure that this has found.
 fn settle_first_failure() -> Option<Arc<FailedTest>> {
     let mut settled = None;
     loop {

@@ -87,7 +87,7 @@ impl Execution {
         Ok(None)
     }
 
-    fn run(&mut self, job: Job) -> Report {
+    pub(super) fn run(&mut self, job: Job) -> Report {
         self.crash_reporter.begins(job, None);
         // Fall back to this process if the worker returns no verdict, which happens when it is starved or killed.
         let in_worker = self.worker.as_mut().and_then(|worker| worker.run_seed(job));

@@ -37,12 +37,12 @@ impl FailedTest {
         Self { report, is_in_process, function: options::test_function(), prepared: OnceLock::new() }
     }
 
-    /// Runs a test that was cut short again with the full limits, and returns its failure if it has one.
+    /// Repeats the run that was cut short with the full limits, and returns its failure if it has one.
     pub(super) fn repeat_in_full(&self) -> Option<Self> {
         let repeat = || {
             let mut execution = Execution::start(self.report.run.job.case.test, None);
-            let report = execution.first_failure().ok()??;
-            Some(Self::new(report, execution.is_in_process()))
+            let report = execution.run(self.report.run.job);
+            report.run.failure().is_some().then(|| Self::new(report, execution.is_in_process()))
         };
         as_test(self.function.as_deref(), repeat).flatten()
     }
