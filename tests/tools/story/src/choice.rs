@@ -71,9 +71,20 @@ pub(crate) fn choose<'a>(run: &'a Run<'a>, group: &GroupRecord<'_>, candidates: 
     story.rule = TimeAccount::rule_for(account.as_ref(), run.finding).and_then(RuleId::statement);
     let repetitions = clues.iter().flat_map(|clue| &clue.repetitions).map(|send| send.number).collect();
     let mark = mark.or_else(|| Some(Mark::named(MarkKind::Reported, run.finding.place.as_deref()?, "")));
+    let mark = mark.or_else(|| handed_over(run));
     let mark = mark.map(|mark| frames::refine_mark(run, with_event(run, &story.steps, mark)));
     story.steps.iter_mut().for_each(|step| frames::refine_step(run, step));
     Chosen { story, mark, account, repetitions }
+}
+
+/// Marks the handling of a cited request that its handler has passed to another thread. A check knows only the critical
+/// sections of the thread that replies.
+fn handed_over(run: &Run<'_>) -> Option<Mark> {
+    let own = run.cited().filter(|event| event.node == run.server());
+    let arrival =
+        own.map(|event| run.trace.request_for(event).unwrap_or(event)).rfind(|it| it.arrived_request().is_some())?;
+    let section = run.section_after(run.trace.handover_of(arrival)?)?;
+    Some(Mark::at(run.own_line(section)?, Mark::SECTION, section.number).of_kind(MarkKind::Section))
 }
 
 /// Finds the event of a mark that has only a place. The events of the story's `steps` are preferred.

@@ -3,7 +3,8 @@
 //! A view's change is located by the line that takes the lock. In an event loop, that one line handles every input, and
 //! so tells a student nothing. However, the record has the stack of each *effect* of such a thread: a send, a save, a
 //! spawn, a channel send or a random draw. These stacks begin alike, and part in the function that chooses what to do.
-//! The function that it calls is the *handler*. Deeper frames may be in helpers that all handlers share.
+//! The function that it calls is the *handler*. The most specific line is the innermost one that is not in a *helper*: a
+//! function in another file than the handler, such as a method of the log, or one that several lines have called.
 
 use std::collections::BTreeSet;
 use std::mem::discriminant;
@@ -17,7 +18,7 @@ use crate::events::What::{
 use crate::events::descriptions::source_line;
 use crate::events::{Event, Key};
 use crate::facts::Run;
-use crate::{Dispatcher, Mark, MarkKind, Step};
+use crate::{Dispatcher, Mark, MarkKind, Step, ViewField};
 
 /// The most specific line in the stack of an effect.
 #[derive(Clone, Copy)]
@@ -42,7 +43,8 @@ fn refined<'a>(run: &Run<'a>, mark: &Mark) -> Option<Mark> {
         None if !has_own_label && run.finding.quoted.is_some() => return None,
         None => {
             let start = dispatch_at(run, event, place)?;
-            let frame = frame_changing(run, start, event).or_else(|| deepest_frame(run, start));
+            let change = change_of_finding(run, start).filter(|_| !has_own_label).unwrap_or(event);
+            let frame = frame_changing(run, start, change).or_else(|| deepest_frame(run, start));
             (start, frame, frame.is_none() && work_from(run, start).any(|effect| effect.lacks_stack()))
         }
     };
@@ -123,7 +125,7 @@ fn start_before<'a>(run: &Run<'a>, effect: Event<'a>) -> Option<Event<'a>> {
 }
 
 /// Returns the events after `start` until its thread next takes a lock or an input.
-fn work_from<'a>(run: &Run<'a>, start: Event<'a>) -> impl Iterator<Item = Event<'a>> + use<'a> {
+fn work_from<'a>(run: &Run<'a>, start: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone + use<'a> {
     run.trace.in_thread_after(start).take_while(|event| !begins_work(event))
 }
 
@@ -141,13 +143,20 @@ fn is_loop<'a>(run: &Run<'a>, event: Event<'a>) -> bool {
     is_own && has_several_inputs && events().any(|it| is_message(&it))
 }
 
+/// Returns the change that the finding is about, if the work from `start` has made it.
+fn change_of_finding<'a>(run: &Run<'a>, start: Event<'a>) -> Option<Event<'a>> {
+    let (field, _) = ViewField::of(run.finding)?;
+    work_from(run, start).find(|event| event.kind() == field.event_kind())
+}
+
 /// Returns the frame of the effect that goes with `change`, in the work that begins at `start`.
 fn frame_changing<'a>(run: &Run<'a>, start: Event<'a>, change: Event<'a>) -> Option<Frame<'a>> {
     let mut writes = work_from(run, start).filter(is!(Write { .. }));
     let effect = match change.what {
         // A handler adopts a term before it does anything else.
         Term { .. } => writes.next(),
-        Vote { .. } | Append { .. } | Truncate(_) | Snapshot(_) => writes.last(),
+        Truncate(_) => writes.clone().find(is!(Write { before, after, .. } if after < before)).or(writes.last()),
+        Vote { .. } | Append { .. } | Snapshot(_) => writes.last(),
         Applied { .. } => work_from(run, start).find(|effect| effect.is_apply_message()),
         _ => None,
     };
@@ -167,19 +176,33 @@ fn deepest_frame<'a>(run: &Run<'a>, start: Event<'a>) -> Option<Frame<'a>> {
     Some([first].into_iter().chain(frames).find(|frame| frame.is_in_handler).unwrap_or(first))
 }
 
-/// Returns the handler's line in the stack of `effect`, or else the line of the function that chooses the handler.
+/// Returns the most specific line in the stack of `effect`, or else the line of the function that chooses the handler.
 fn frame_of<'a>(run: &Run<'a>, effect: Event<'a>) -> Option<Frame<'a>> {
-    let own_stack = |event: Event<'a>| Vec::from_iter(event.stack().into_iter().filter(|line| run.is_own(line)));
-    let stack = Some(own_stack(effect)).filter(|stack| !stack.is_empty())?;
+    let stack = Some(own_stack(run, effect)).filter(|stack| !stack.is_empty())?;
     let start = start_before(run, effect)?;
     // If the locking line calls a function, that one chooses, even if the run has taken only one of its paths.
     let callee = stack.iter().position(|line| is_on_line(start.place(), line)).map(|caller| caller + 1);
     let choice = callee.filter(|callee| *callee < stack.len()).or_else(|| {
-        let others = BTreeSet::from_iter(alike(run, start).flat_map(|start| work_from(run, start)).map(own_stack));
+        let effects = alike(run, start).flat_map(|start| work_from(run, start));
+        let others = BTreeSet::from_iter(effects.map(|effect| own_stack(run, effect)));
         others.iter().filter_map(|other| other.iter().zip(&stack).position(|(one, own)| one != own)).min()
     })?;
-    let handler = stack.get(choice + 1);
-    Some(Frame { place: handler.unwrap_or(&stack[choice]), is_in_handler: handler.is_some() })
+    let Some(handler) = stack.get(choice + 1) else {
+        return Some(Frame { place: stack[choice], is_in_handler: false });
+    };
+    let calls = stack[choice + 1..].array_windows().take_while(|[caller, line]| !is_in_helper(run, caller, line));
+    Some(Frame { place: calls.last().map_or(handler, |[_, line]| line), is_in_handler: true })
+}
+
+fn own_stack<'a>(run: &Run<'a>, event: Event<'a>) -> Vec<&'a str> {
+    event.stack().into_iter().filter(|line| run.is_own(line)).collect()
+}
+
+/// Returns true if `line` is in another file than its `caller`, or if the record shows another caller of it.
+fn is_in_helper(run: &Run<'_>, caller: &str, line: &str) -> bool {
+    let has_other_caller = |stack: Vec<&str>| stack.array_windows().any(|[from, to]| *to == line && *from != caller);
+    Place::parse(caller).file != Place::parse(line).file
+        || run.trace.events.iter().map(|event| event.stack()).any(has_other_caller)
 }
 
 /// If the work that begins at `start` is the first since its thread took a message, returns the event that took it.

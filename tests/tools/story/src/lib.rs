@@ -48,6 +48,7 @@ mod story;
 mod tests;
 mod time;
 mod turns;
+mod view_field;
 mod walk;
 
 use std::collections::BTreeMap;
@@ -63,6 +64,7 @@ use self::story::step;
 pub use self::story::{Fact, Field, LockOrder, NamedLock, Relation, Step, Story, stepped};
 pub use self::time::{TimeAccount, explain_entry};
 pub use self::turns::Turns;
+pub use self::view_field::ViewField;
 pub use self::walk::Judgments;
 
 /// Collects the values that share a key. The values of each key keep their order.

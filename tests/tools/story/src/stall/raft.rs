@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use grading::check::Code;
-use raft_interface::Index;
+use raft_interface::{EntryId, Index, RoleName};
 
 use super::repeating::Exchange;
 use super::threads::Thread;
@@ -39,6 +39,16 @@ impl<'a> Stall<'a> {
         let last = earlier.rfind(is!(Send(request) if request.is_request && request.to == peer))?;
         let receiver = format!(" to {}", self.trace.name(peer));
         self.silence(last, &receiver).filter(|_| self.is_old(last) && last.number >= won.number)
+    }
+
+    /// Describes the first candidate, if no server has sent any request, not even an RPC of its own design.
+    pub(super) fn silent_candidate(&self) -> Option<Clue<'a>> {
+        let mut events = self.events.iter().copied();
+        let is_silent = self.trace.is_complete() && !events.clone().any(|event| event.sent_request().is_some());
+        let candidacy = events.find(is!(Role { role: RoleName::Candidate, .. })).filter(|it| self.is_old(it))?;
+        let has_peers = self.run.group_of(candidacy)?.servers > 1;
+        let text = format!("{}, but sends no request", self.trace.sentence(candidacy)?);
+        (is_silent && has_peers).then(|| self.clue(Rank::Silence, candidacy, text, "this starts an election"))
     }
 
     /// Describes a leader that has sent nothing since its election, and the threads that are still waiting.
@@ -120,6 +130,13 @@ impl<'a> Stall<'a> {
             return Some(Clue { mark: mark.map(|mark| Mark { label: label.to_owned(), ..mark }), ..clue });
         }
         let mark = match request.body {
+            // A follower that has accepted a snapshot must then accept the entries that follow it.
+            Body::AppendRequest { prev, .. } if is_rejected && let Some(section) = self.install_of(request, prev) => {
+                clue.lines.truncate(1);
+                let text = format!("{} handles a snapshot up to entry {}", self.who(section), prev.index);
+                clue.lines.push(self.run.line(section, text));
+                self.mark(section, "this handles the InstallSnapshot that ends with the rejected entry")
+            }
             // Blame the follower if its retry hint does not move the leader to an earlier index.
             Body::AppendRequest { prev, .. } if is_rejected && last.answer?.retry_hint() > Some(prev.index) => handler,
             Body::AppendRequest { prev, terms: [], commit } if !is_rejected => {
@@ -138,6 +155,16 @@ impl<'a> Stall<'a> {
             _ => receiver,
         };
         Some(Clue { mark: mark.or(clue.mark), ..clue })
+    }
+
+    /// Returns the section in which the receiver of `request` has handled a snapshot up to `last` from the same leader.
+    fn install_of(&self, request: Message<'a>, last: EntryId) -> Option<Event<'a>> {
+        let is_install = |it: Message<'_>| {
+            it.term == request.term && matches!(it.body, Body::SnapshotRequest { last: end } if end == last)
+        };
+        let arrival = self.events_of(Some(request.to)).find(|event| event.arrived().is_some_and(is_install))?;
+        let is_uninstalled = self.run.has_views() && !self.run.now(request.to)?.log.contains(last);
+        self.run.section_handling(arrival).filter(|_| is_uninstalled)
     }
 
     /// Completes the clue for requests that get no reply, if their server has passed one on and then dropped it.

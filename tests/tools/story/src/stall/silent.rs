@@ -49,7 +49,8 @@ impl<'a> Stall<'a> {
 
     /// Describes the servers that used to send requests, but have not sent or received one for a long time.
     pub(super) fn silences(&self) -> Vec<Clue<'a>> {
-        if let Some(clue) = self.unwoken_senders().or_else(|| self.overdue_raft_request()) {
+        let of_raft = self.unwoken_senders().or_else(|| self.overdue_raft_request());
+        if let Some(clue) = of_raft.or_else(|| self.silent_candidate()) {
             return vec![clue];
         }
         let mut last_sends = BTreeMap::new();

@@ -12,7 +12,6 @@
 //! If any step finds nothing, the report marks the lock call. The finding's own location is never changed.
 
 mod arms;
-mod field;
 mod source;
 
 use std::any::Any;
@@ -27,9 +26,8 @@ use labsim::record::{Event, Record, flow, probe};
 use parking_lot::Mutex;
 use plumbing::place::Place;
 use serde::{Deserialize, Serialize};
-use story::{Mark, MarkKind};
+use story::{Mark, MarkKind, ViewField};
 
-use self::field::Field;
 use self::source::Access;
 use super::outline::Outline;
 use super::result::Report;
@@ -38,7 +36,7 @@ use super::sources;
 /// A critical section that changes the field which a finding is about.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Change {
-    field: Field,
+    field: ViewField,
     /// What is missing, if the field's value is not wrong in itself.
     missing: Option<String>,
     /// The number of the event in which the section takes its lock.
@@ -70,7 +68,7 @@ impl Change {
     /// Finds the change that `finding` is about in the critical section that the report marks for it. `finding` is the
     /// run's failure or one of its warnings.
     pub(crate) fn of(finding: &Finding, report: &Report, record: &Record) -> Option<Self> {
-        let (field, missing) = Field::of(finding)?;
+        let (field, missing) = ViewField::of(finding)?;
         let is_of_failure = report.run.finding() == Some(finding);
         let mark = report.mark.as_ref().filter(|_| is_of_failure);
         let dispatcher = mark.and_then(|mark| mark.dispatcher.as_ref()).map(|dispatcher| &*dispatcher.place);
@@ -149,7 +147,7 @@ pub(crate) fn field_word(report: &Report) -> Option<&'static str> {
     let is_in_section = report.change.as_ref().is_some_and(|change| change.is_of_failure);
     // An event loop may have no critical sections.
     let is_dispatched = report.mark.as_ref().is_some_and(|mark| mark.dispatcher.is_some());
-    Field::of(report.run.finding()?)?.0.word().filter(|_| is_in_section || is_dispatched)
+    ViewField::of(report.run.finding()?)?.0.word().filter(|_| is_in_section || is_dispatched)
 }
 
 /// Returns the path and the text of each Rust file in the crate that contains `file`.

@@ -204,6 +204,11 @@ impl<'a> TypedEvent<'a> {
         Self { raw, number, at, thread, node, what: kinds::decode(raw), reveals: None, links: OnceCell::new() }
     }
 
+    /// Returns the name of the event's kind in the record.
+    pub(crate) fn kind(&self) -> &'a str {
+        self.raw.kind
+    }
+
     pub(crate) fn sent(&self) -> Option<Message<'a>> {
         if let What::Send(message) = self.what { Some(message) } else { None }
     }

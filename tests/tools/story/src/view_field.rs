@@ -1,7 +1,7 @@
 //! Lists the findings that are about one field of a server's view, and detects a change of that field.
 
 use grading::check::{Code, Finding};
-use grading::raft_interface::View;
+use raft_interface::View;
 use serde::{Deserialize, Serialize};
 
 /// What is missing if a restart lacks some state. The bug may be in saving the state or in loading it.
@@ -9,26 +9,33 @@ const UNSAVED: Option<&str> = Some("a restart would lose the change");
 
 /// A field of a view, or one way in which a field can change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(super) enum Field {
+pub enum ViewField {
+    /// The current term.
     Term,
+    /// The role.
     Role,
     /// The casting of a new vote. Clearing the old vote for a new term does not count.
     Vote,
     /// A change to a vote that was already cast.
     GivenVote,
+    /// The removal of log entries.
     RemovedEntries,
+    /// The addition of log entries.
     AddedEntries,
+    /// The last entry of the snapshot.
     Snapshot,
+    /// The commit index.
     CommitIndex,
+    /// The index of the last applied entry.
     AppliedIndex,
     /// The match index for the peer with this number.
     MatchIndex(u32),
 }
 
-impl Field {
+impl ViewField {
     /// Returns the field that `finding` is about, and what is missing if the field's new value is not wrong in itself.
     #[rustfmt::skip] // The codes of one rule share a line.
-    pub(super) fn of(finding: &Finding) -> Option<(Self, Option<&'static str>)> {
+    pub fn of(finding: &Finding) -> Option<(Self, Option<&'static str>)> {
         use Code::*;
         Some(match finding.code {
             TermFalls => (Self::Term, None),
@@ -62,7 +69,7 @@ impl Field {
     }
 
     /// Returns the kind of event that records a change to this field.
-    pub(super) fn event_kind(self) -> &'static str {
+    pub fn event_kind(self) -> &'static str {
         match self {
             Self::Term => "term",
             Self::Role => "role",
@@ -77,7 +84,7 @@ impl Field {
     }
 
     /// Returns a word that most programs have in their name for this field. Too many fields are named after the log.
-    pub(super) fn word(self) -> Option<&'static str> {
+    pub fn word(self) -> Option<&'static str> {
         match self {
             Self::RemovedEntries | Self::AddedEntries => None,
             Self::MatchIndex(_) => Some("match"),
@@ -85,7 +92,8 @@ impl Field {
         }
     }
 
-    pub(super) fn change_in_words(self) -> &'static str {
+    /// Says that the field changes, for the label of a mark.
+    pub fn change_in_words(self) -> &'static str {
         match self {
             Self::Term => "the term changes",
             Self::Role => "the role changes",
@@ -100,7 +108,7 @@ impl Field {
     }
 
     /// Returns true if the field has changed between two consecutive views.
-    pub(super) fn differs(self, before: &View, after: &View) -> bool {
+    pub fn differs(self, before: &View, after: &View) -> bool {
         match self {
             Self::Term => before.term != after.term,
             Self::Role => before.role != after.role,
@@ -128,7 +136,7 @@ mod tests {
     #[test]
     fn the_mark_of_a_change_that_a_restart_loses_does_not_deny_a_save() {
         for code in [Code::TermNotSaved, Code::VoteNotSaved, Code::EntryNotSaved, Code::SnapshotNotSaved] {
-            assert!(!Field::of(&Finding::new(code)).unwrap().1.unwrap().contains("save"), "{code}");
+            assert!(!ViewField::of(&Finding::new(code)).unwrap().1.unwrap().contains("save"), "{code}");
         }
     }
 }
