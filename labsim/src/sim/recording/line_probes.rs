@@ -101,9 +101,18 @@ pub fn listen(listener: fn(&Position, Signal<'_>)) {
     LISTENER.get_or_init(|| listener);
 }
 
-/// Returns the running thread's turn, or `None` outside a simulation.
-pub fn turn() -> Option<Turn> {
-    (mode() == Mode::Simulated).then(|| sim::with(Core::probe_position))?.map(|position| position.turn)
+/// Returns the running thread's position, or `None` outside a simulation.
+pub fn position() -> Option<Position> {
+    (mode() == Mode::Simulated).then(|| sim::with(Core::probe_position))?
+}
+
+/// Returns true if the thread with the serial number `thread` has finished the turn in which its counter was `waits`.
+pub fn is_over(thread: u32, waits: u32) -> bool {
+    sim::with(|core| {
+        let Ok(table) = core.threads.try_borrow() else { return false };
+        let slot = table.slot_of(thread);
+        slot.map_or(thread <= table.threads_spawned, |slot| table.slots[slot as usize].waits > waits)
+    })
 }
 
 /// Returns the time on the running thread's own clock, which may drift. Unlike `Instant::now`, this is not an operation.

@@ -211,7 +211,18 @@ fn hits(diagnoses: &[Diagnosis]) -> String {
     let marked = diagnoses.iter().filter(|it| it.marks_changed_function).count();
     let decisive = diagnoses.iter().filter(|it| it.is_in_decisive_reaction).count();
     let listed = diagnoses.iter().filter(|it| it.is_listed).count();
-    format!("{marked} marked in the changed function, {decisive} in the decisive reaction, {listed} in the listing")
+    let near = diagnoses.iter().filter(|it| it.is_one_row_away).count();
+    let [values, sourced] = [0, 1].map(|column| diagnoses.iter().map(|it| it.values[column]).sum::<usize>());
+    let length = median(diagnoses.iter().map(|it| it.length).collect());
+    format!(
+        "{marked} marked in the changed function, {decisive} in the decisive reaction, {listed} in the listing, {near} \
+         within one row; {length} lines; {sourced} of {values} values with a source"
+    )
+}
+
+fn median(mut lengths: Vec<usize>) -> usize {
+    lengths.sort_unstable();
+    lengths.get(lengths.len() / 2).copied().unwrap_or_default()
 }
 
 fn save_listing(root: &Path, name: &str, text: &str) -> Result<(), String> {
@@ -254,8 +265,7 @@ fn measure_listings<'l>(
         };
         print(&format!("{name}  {}\n     {result}\n", drawn.mutant.title));
     }
-    lengths.sort_unstable();
-    let median = lengths.get(lengths.len() / 2).copied().unwrap_or_default();
+    let median = median(lengths);
     print(&format!(
         "{found} of {count} listings contain the change, and {found_if_verbose} with --verbose; the median listing has \
          {median} lines\n"

@@ -8,8 +8,9 @@ use plumbing::build_output::{Artifact, CompilerMessage, Diagnostic};
 use plumbing::cargo::{self, Program};
 use plumbing::listing_request::Request;
 
+use crate::progress::Progress;
 use crate::source::Sources;
-use crate::{copy, wrapper};
+use crate::{copy, note, wrapper};
 
 /// The most attempts at a build. Each crate may need one for its type errors and one for its borrow errors.
 const ATTEMPTS_MAX: usize = 24;
@@ -21,8 +22,11 @@ const PROFILE: [&str; 4] = ["codegen-units=254", "debug=false", "opt-level=0", "
 pub(crate) fn build(request: &Request, sources: &mut Sources) -> Result<PathBuf, String> {
     let mut command = command(request, sources)?;
     let mut first_error = String::new();
-    for _ in 0..ATTEMPTS_MAX {
-        copy::write(request, sources)?;
+    for attempt in 0..ATTEMPTS_MAX {
+        if copy::write(request, sources)? && attempt == 0 {
+            note("note: building a copy of your code with probes; your files do not change");
+        }
+        let _progress = Progress::begin("building");
         let output = command.output().map_err(cargo::unstarted)?;
         let lines = output.stdout.split(|byte| *byte == b'\n');
         let artifacts = lines.clone().filter_map(|line| serde_json::from_slice::<Artifact>(line).ok());

@@ -29,24 +29,27 @@ pub(crate) fn crates(sources: &Sources) -> BTreeSet<&str> {
     sources.0.iter().filter_map(Source::crate_folder).collect()
 }
 
-/// Brings the copy up to date. Besides `src`, it has the other files that a crate may include.
-pub(crate) fn write(request: &Request, sources: &Sources) -> Result<(), String> {
+/// Brings the copy up to date, and returns true if it has written any file. Besides `src`, the copy has the other files
+/// that a crate may include.
+pub(crate) fn write(request: &Request, sources: &Sources) -> Result<bool, String> {
     let copy = folder(request);
     let probed = BTreeMap::from_iter(sources.0.iter().map(|source| (Path::new(&source.path), source)));
+    let mut has_written = false;
     let mirror = |folder: &str| {
         let wanted = files_of(&request.root, folder);
         for stale in files_of(&copy, folder).difference(&wanted) {
             fs::remove_file(copy.join(stale))?;
         }
-        with_named_files(&request.root, wanted).iter().try_for_each(|path| match probed.get(&**path) {
-            Some(source) => write_if_changed(&copy.join(path), source.probed().text.as_bytes()),
+        for path in with_named_files(&request.root, wanted) {
+            let text = probed.get(&*path).map(|source| source.probed().text.into_bytes());
             // A file that cannot be read is not part of the ordinary build either.
-            None => {
-                fs::read(request.root.join(path)).map_or(Ok(()), |bytes| write_if_changed(&copy.join(path), &bytes))
-            }
-        })
+            let Some(bytes) = text.or_else(|| fs::read(request.root.join(&path)).ok()) else { continue };
+            has_written |= write_if_changed(&copy.join(path), &bytes)?;
+        }
+        Ok(())
     };
-    crates(sources).into_iter().try_for_each(mirror).map_err(|error| unwritable(&copy, &error))
+    crates(sources).into_iter().try_for_each(mirror).map_err(|error| unwritable(&copy, &error))?;
+    Ok(has_written)
 }
 
 /// Lists the files at the top of a crate and in its `src`, as paths from `root`. Hidden files are skipped.
@@ -83,12 +86,12 @@ fn with_named_files(root: &Path, mut files: BTreeSet<PathBuf>) -> BTreeSet<PathB
     files
 }
 
-fn write_if_changed(path: &Path, bytes: &[u8]) -> io::Result<()> {
+fn write_if_changed(path: &Path, bytes: &[u8]) -> io::Result<bool> {
     if fs::read(path).is_ok_and(|old| old == bytes) {
-        return Ok(());
+        return Ok(false);
     }
     fs::create_dir_all(path.parent().unwrap_or(path))?;
-    fs::write(path, bytes)
+    fs::write(path, bytes).map(|()| true)
 }
 
 /// The probes that failed to compile in earlier builds.

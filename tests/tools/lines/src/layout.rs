@@ -23,7 +23,7 @@ pub(crate) fn counted(count: usize, noun: &str) -> String {
 
 /// Returns the last line of a listing, with the command that lists the turn of the hit `order`.
 pub(crate) fn next_step(request: &Request, order: u64) -> String {
-    format!("One step further back: {} --at {order}\n", request.command)
+    format!("To follow one of them: {} --at {order}\n", request.command)
 }
 
 /// Breaks `text` into lines, at spaces if possible. The first begins with `opening`, and the others with `indentation`.

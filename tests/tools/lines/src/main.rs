@@ -12,8 +12,9 @@
 //! | `copy` | Writes the copy, and remembers the probes that do not compile |
 //! | `compilation`, `wrapper` | Build a program from the copy, with the listener of the package `probed` |
 //! | `replay` | Runs that program, with fewer probes if they change the run |
+//! | `progress` | Shows that a build or a replay is still running |
 //! | `recorded` | Holds the turns that the replays have kept, and notes those that are still needed |
-//! | `origins` | Follows the values of a turn back to their writers |
+//! | `origins` | Follows the values of a turn back to their writers and senders |
 //! | `listing`, `executions`, `field` | Format the result of `--lines` and `--at`, of `--line`, and of `--field` |
 //! | `page_code` | Puts the same rows and origins on the run page, for `--html` and `--open` |
 //! | `notes`, `layout` | Describe the values of one line, and fit them beside it |
@@ -31,6 +32,7 @@ mod notes;
 mod origins;
 mod page_code;
 mod probe;
+mod progress;
 mod recorded;
 mod replay;
 mod source;

@@ -3,7 +3,7 @@
 use probed::debug_text::{CUT, Group, contrasted, counted_bytes, cut, difference, rewritten, shortened};
 use probed::protocol::{Former, Hit, Part, Value};
 
-use crate::probe::{Kind, Named, Role, Showing};
+use crate::probe::{Kind, Named, Outcome, Role, Showing};
 
 /// The most characters of a value, of an operand of a comparison, of an input, and of a quoted condition.
 const VALUE_CHARS_MAX: usize = 80;
@@ -124,9 +124,12 @@ impl Notes {
         Self { inputs: indexes.cloned().collect(), ..self.clone() }
     }
 
-    /// Says that the next values are known only after the lines below this one have run.
+    /// Says that the next values are known only after the lines below this one have run. A pattern that is taken
+    /// binds its values before its block runs.
     pub(crate) fn defer(&mut self) {
-        self.deferred = Some(self.results.len());
+        if self.results.last().is_none_or(|last| last != Outcome::Taken.words()) {
+            self.deferred = Some(self.results.len());
+        }
     }
 
     fn add_value(&mut self, role: Role, named: &Named, value: &Value, length: Length) -> Option<()> {

@@ -25,11 +25,9 @@ pub(crate) struct Probe {
 #[derive(Clone, Debug)]
 pub(crate) enum Kind {
     /// A function is entered. It `matters` if it takes a `&mut`, has no result, or builds a struct such as a request. It
-    /// `computes` if it is more than an accessor. Its `arguments` are those that it can use only by naming them,
-    /// including a borrowed `self`.
+    /// `computes` if it is more than an accessor.
     Function {
         name: String,
-        arguments: Vec<String>,
         matters: bool,
         computes: bool,
     },

@@ -1,74 +1,108 @@
 //! Holds the turns that a replay has kept, and notes the turns that an answer still needs.
 //!
-//! Which turn has written a value is known only after a replay. An answer is therefore built, and if it has asked for
-//! turns that were not kept, the run is replayed with those too.
+//! Which turn has sent a value is known only after a replay. An answer is therefore built, and if it has asked for turns
+//! that were not kept, the run is replayed once more, until those turns are over.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use plumbing::listing_request::{Carrier, Input, Moment, Question, Request, Source, Turn};
-use probed::protocol::{Recording, Search, Trace};
+use probed::protocol::{Ending, Recording, Search, Trace};
 
 use crate::replay::Replay;
 use crate::source::Sources;
 
-/// The most replays for one answer.
-const REPLAYS_MAX: usize = 7;
 /// How many senders and spawners in a row are kept along with a turn, in case that they are needed.
 const SOURCES_AHEAD: usize = 3;
 /// The most inputs of a turn whose sources are kept in that way.
 const INPUTS_AHEAD: usize = 4;
 
+type Inputs<'r> = BTreeMap<Turn, Vec<&'r Input>>;
+
 pub(crate) struct Recorded<'r> {
     pub(crate) request: &'r Request,
     pub(crate) sources: &'r Sources,
     pub(crate) recording: &'r Recording,
-    inputs: &'r BTreeMap<Turn, Vec<&'r Input>>,
+    inputs: &'r Inputs<'r>,
     kept: &'r BTreeSet<Turn>,
     missing: RefCell<BTreeSet<Turn>>,
+    /// The turns whose reads the next replay must check again.
+    readers: RefCell<BTreeSet<Turn>>,
 }
 
-/// Replays the run until `answer` has all turns that it asks for, and returns its last result. It starts with `turns`.
+/// Replays the run once or twice, so that `answer` has the turns that it asks for, and returns its last result. It starts
+/// with `turns`. A `search` for the first turn to list takes a replay of its own.
 pub(crate) fn settle<T>(
     (request, sources): (&Request, &Sources),
     replays: &mut dyn Replay,
     (turns, search): (BTreeSet<Turn>, Search),
     answer: impl Fn(&Recorded<'_>) -> T,
 ) -> Result<T, String> {
-    let mut inputs = BTreeMap::<Turn, Vec<&Input>>::new();
+    let mut inputs = Inputs::new();
     for input in &request.inputs {
         inputs.entry(input.moment.turn).or_default().push(input);
     }
-    let mut kept = BTreeSet::new();
-    let mut missing = turns;
-    for replay in 1.. {
-        for _ in 0..=SOURCES_AHEAD {
-            kept.extend(&missing);
-            let own =
-                missing.iter().filter_map(|turn| inputs.get(turn)).flat_map(|all| all.iter().rev().take(INPUTS_AHEAD));
-            missing = own.filter_map(|input| Some(input.source.as_ref()?.moment.turn)).collect();
-        }
-        let recording = &replays.record(&kept, search.clone())?;
+    // Only the listing of a failure states facts about the whole run.
+    let may_stop = !matches!(request.question, Question::Failure(_));
+    let mut kept = with_likely_sources(&inputs, turns);
+    let mut recording = replays.record_until(&kept, search.clone(), may_stop.then(|| kept.clone()))?;
+    let mut replays_left = if recording.found.is_empty() { 1 } else { 2 };
+    loop {
+        let (missing, readers) = Default::default();
         let recorded =
-            Recorded { request, sources, recording, inputs: &inputs, kept: &kept, missing: RefCell::default() };
+            Recorded { request, sources, recording: &recording, inputs: &inputs, kept: &kept, missing, readers };
         let result = answer(&recorded);
-        missing = recorded.missing.into_inner();
-        if missing.is_empty() || replay == REPLAYS_MAX {
+        let (missing, mut needed) = (recorded.missing.into_inner(), recorded.readers.into_inner());
+        if missing.is_empty() || replays_left == 0 {
             return Ok(result);
         }
+        replays_left -= 1;
+        needed.extend(with_likely_sources(&inputs, missing).difference(&kept));
+        kept.extend(&needed);
+        let later = replays.record_until(&kept, search.clone(), Some(needed))?;
+        recording = if later.ending == Ending::Same { later } else { with_traces(recording, later.traces) };
     }
-    unreachable!("the last replay returns")
+}
+
+/// Adds the turns from which `turns` probably take values: their senders, and the earlier turns of their threads.
+fn with_likely_sources(inputs: &Inputs<'_>, mut turns: BTreeSet<Turn>) -> BTreeSet<Turn> {
+    let mut latest = turns.clone();
+    for _ in 0..SOURCES_AHEAD {
+        let earlier = |turn: &Turn| [0, turn.waits.saturating_sub(1)].map(|waits| Turn { waits, ..*turn });
+        latest.extend(Vec::from_iter(latest.iter().flat_map(earlier)));
+        let own = latest.iter().filter_map(|turn| inputs.get(turn)).flat_map(|all| all.iter().rev().take(INPUTS_AHEAD));
+        let senders = BTreeSet::from_iter(own.filter_map(|input| Some(input.source.as_ref()?.moment.turn)));
+        turns.extend(latest.iter().chain(&senders));
+        latest = senders;
+    }
+    turns
+}
+
+/// Adds the `traces` of a replay that has stopped early to `recording`. They replace any others of the same turns.
+fn with_traces(recording: Recording, traces: Vec<Trace>) -> Recording {
+    let all = BTreeMap::from_iter(recording.traces.into_iter().chain(traces).map(|trace| (trace.turn, trace)));
+    Recording { traces: all.into_values().collect(), ..recording }
 }
 
 impl<'r> Recorded<'r> {
-    /// Returns the hits of `turn`. If it has none, that may be because the replay has not kept it.
+    /// Returns the hits of `turn`, if it has any. If the replay has not kept that turn, asks the next one to keep it.
     pub(crate) fn trace(&self, turn: Turn) -> Option<&'r Trace> {
-        if !self.kept.contains(&turn) {
+        if !self.is_kept(turn) {
             self.missing.borrow_mut().insert(turn);
         }
         let traces = &self.recording.traces;
         traces.binary_search_by_key(&turn, |trace| trace.turn).ok().map(|position| &traces[position])
+    }
+
+    pub(crate) fn is_kept(&self, turn: Turn) -> bool {
+        self.kept.contains(&turn)
+    }
+
+    /// Asks the next replay to keep the turn `writer`, so that it can check a value that the turn `reader` reads.
+    pub(crate) fn check_again(&self, writer: Turn, reader: Turn) {
+        self.trace(writer);
+        self.readers.borrow_mut().insert(reader);
     }
 
     /// Makes this replay the last one, although the answer has asked for more turns.
@@ -76,9 +110,11 @@ impl<'r> Recorded<'r> {
         self.missing.borrow_mut().clear();
     }
 
-    /// Returns how many turns the answer has asked for that were not kept.
-    pub(crate) fn lacking(&self) -> usize {
-        self.missing.borrow().len()
+    /// Returns the name of the node of `turn`. A run that hangs has no record, so only its kept turns have names.
+    pub(crate) fn node_of(&self, turn: Turn) -> String {
+        let Some(node) = turn.node else { return "test".to_owned() };
+        let kept = || self.recording.traces.iter().find(|it| it.turn.node == turn.node)?.actor.node.as_ref();
+        self.request.nodes.get(node as usize).or_else(kept).cloned().unwrap_or_else(|| format!("node{node}"))
     }
 
     /// Says why `turn` runs at `event`, as a phrase whose subject is its thread.
@@ -106,6 +142,11 @@ impl<'r> Recorded<'r> {
         source.filter(|source| source.carrier != Carrier::Spawn)
     }
 
+    pub(crate) fn takes_from_channel(&self, turn: Turn) -> bool {
+        let mut sources = self.inputs_of(turn).iter().filter_map(|input| input.source.as_ref());
+        sources.any(|source| source.carrier == Carrier::Channel)
+    }
+
     /// Returns the save that a copy of a server has started from.
     pub(crate) fn save_behind_copy(&self) -> Option<Source> {
         let Question::Failure(choice) = &self.request.question else { return None };
@@ -119,12 +160,14 @@ impl<'r> Recorded<'r> {
         first.source.as_ref().filter(|source| source.carrier == Carrier::Spawn)
     }
 
-    /// Returns the event at which the student's code has caused the sending at `moment`. With `call_then`, a new thread
-    /// sends the request before it runs any of that code.
+    /// Returns the event at which the student's code has caused the sending at `moment`. The network may hold a request
+    /// back first. With `call_then`, a new thread sends it before it runs any of that code.
     pub(crate) fn behind_sending(&self, moment: Moment) -> Moment {
-        let has_no_hits = self.trace(moment.turn).is_none() && self.kept.contains(&moment.turn);
-        let spawn = self.spawn(moment.turn).filter(|_| has_no_hits && moment.turn.waits == 0);
-        spawn.map_or(moment, |spawn| spawn.moment)
+        let mut turns = (0..=moment.turn.waits).rev().map(|waits| Turn { waits, ..moment.turn });
+        match turns.find(|turn| self.trace(*turn).is_some() || !self.is_kept(*turn)) {
+            Some(turn) => Moment { turn, ..moment },
+            None => self.spawn(moment.turn).map_or(moment, |spawn| spawn.moment),
+        }
     }
 
     fn inputs_of(&self, turn: Turn) -> &'r [&'r Input] {

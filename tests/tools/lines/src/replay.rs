@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use plumbing::listing_request::{Request, Turn};
-use probed::protocol::{Detail, FOLDER_VARIABLE, Plan, Recording, Search, TypeDefinition};
+use probed::protocol::{Detail, Ending, FOLDER_VARIABLE, Plan, Recording, Search, TypeDefinition};
 
 use crate::copy::Dropped;
 use crate::probe::Probe;
+use crate::progress::Progress;
 use crate::source::{Source, Sources};
 use crate::{compilation, note};
 
@@ -17,15 +18,26 @@ const ERROR_LINES_MAX: usize = 3;
 
 /// Repeats a run.
 pub(crate) trait Replay {
-    /// Returns what the probes report about `turns` and `search`, in a run that is the same as the ordinary one.
-    fn record(&mut self, turns: &BTreeSet<Turn>, search: Search) -> Result<Recording, String>;
+    /// Returns what the probes report about `turns` and `search`, in a run that is the same as the ordinary one. The
+    /// run may stop once the turns in `until` are over.
+    fn record_until(
+        &mut self,
+        turns: &BTreeSet<Turn>,
+        search: Search,
+        until: Option<BTreeSet<Turn>>,
+    ) -> Result<Recording, String>;
+
+    /// Like [`record_until`](Self::record_until), for the whole run.
+    fn record(&mut self, turns: &BTreeSet<Turn>, search: Search) -> Result<Recording, String> {
+        self.record_until(turns, search, None)
+    }
 }
 
 pub(crate) struct Replays<'r> {
     request: &'r Request,
     sources: Sources,
     program: PathBuf,
-    plan: Plan,
+    pub(crate) plan: Plan,
 }
 
 /// Why a replay is of no use.
@@ -69,6 +81,7 @@ impl<'r> Replays<'r> {
             probes: sources.0.iter().map(|source| source.probes.iter().map(Probe::meaning).collect()).collect(),
             types,
             turns: BTreeSet::new(),
+            until: None,
             search: Search::Nothing,
             detail: Detail::All,
         };
@@ -78,11 +91,12 @@ impl<'r> Replays<'r> {
     pub(crate) fn run(&self) -> Result<Result<Recording, Mismatch>, String> {
         let Request { folder, run, .. } = self.request;
         self.plan.store(folder)?;
+        let _progress = Progress::begin("repeating the run with probes");
         let output = command(&self.program, folder).args(run.own_test.iter().flat_map(|test| &test.arguments)).output();
         let output = output.map_err(|error| format!("cannot start {}: {error}", self.program.display()))?;
         Ok(match Recording::take(folder) {
-            Ok(Recording { ending: Err(limit), .. }) => Err(Mismatch::Limit(limit)),
-            Ok(recording) if recording.ending == Ok(run.identity) && !recording.is_disturbed => Ok(recording),
+            Ok(Recording { ending: Ending::Unfinished(limit), .. }) => Err(Mismatch::Limit(limit)),
+            Ok(recording) if recording.ending != Ending::Differs && !recording.is_disturbed => Ok(recording),
             Ok(_) => Err(Mismatch::Differs),
             Err(_) => {
                 let errors = String::from_utf8_lossy(&output.stderr);
@@ -95,7 +109,13 @@ impl<'r> Replays<'r> {
 }
 
 impl Replay for Replays<'_> {
-    fn record(&mut self, turns: &BTreeSet<Turn>, search: Search) -> Result<Recording, String> {
+    fn record_until(
+        &mut self,
+        turns: &BTreeSet<Turn>,
+        search: Search,
+        until: Option<BTreeSet<Turn>>,
+    ) -> Result<Recording, String> {
+        self.plan.until = until;
         self.plan.turns.clone_from(turns);
         self.plan.search = search;
         let mut latest = None;

@@ -48,12 +48,16 @@ pub(crate) fn in_same_file(probe: u64, index: Index) -> u64 {
 }
 
 impl Sources {
-    /// Reads the `files` below `root`. It skips those that are not Rust modules, such as the fragments for `include!`.
+    /// Reads the `files` below `root`. It skips those that are not Rust modules, such as the fragments for `include!`,
+    /// and says so.
     pub(crate) fn read(root: &Path, files: &[String]) -> Result<Self, String> {
         let mut sources = Vec::new();
         for path in files {
             let bytes = std::fs::read(root.join(path)).map_err(|error| format!("cannot read {path}: {error}"))?;
-            sources.extend(String::from_utf8(bytes).ok().and_then(|text| Source::new(sources.len(), path, &text)));
+            match String::from_utf8(bytes).ok().and_then(|text| Source::new(sources.len(), path, &text)) {
+                Some(source) => sources.push(source),
+                None => crate::note(&format!("note: cannot parse {path} as a module, so its lines are not traced")),
+            }
         }
         Ok(Self(sources))
     }

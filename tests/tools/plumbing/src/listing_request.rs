@@ -1,5 +1,6 @@
 //! Defines what `lab why` asks of the program that lists a student's lines. It is passed in a temporary JSON file.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -61,6 +62,8 @@ pub struct Repetition {
     pub identity: Identity,
     /// True if the run never ends, because a thread loops after its last operation.
     pub hangs: bool,
+    /// The ordinary run's hash at some of its events, by their numbers. A replay may stop at any of them.
+    pub checkpoints: BTreeMap<u64, u64>,
 }
 
 /// A lab test that a student has written.

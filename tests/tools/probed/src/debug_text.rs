@@ -133,8 +133,12 @@ fn rewritten_at(text: &str, rule: Rule<'_>, depth: usize) -> String {
 
 /// Shortens `text` to `chars` characters. Collections and strings lose their middle before a struct loses a field.
 pub fn shortened(text: &str, chars: usize) -> String {
-    let rules: [Rule<'_>; 5] =
-        [&|part| with_ends(part, 1), &shorter_string, &|part| with_ends(part, 0), &counted, &without_name];
+    // The outermost name may be that of an enum's variant.
+    let name = Group::of(text).map(|group| group.name);
+    let without_inner_name = |part: &str| without_name(part).filter(|_| Group::of(part).map(|it| it.name) != name);
+    // The last element of a map or a set is no more important than any other.
+    let with_last = |part: &str| with_ends(part, 0).filter(|_| part.starts_with('['));
+    let rules: [Rule<'_>; 5] = [&|part| with_ends(part, 1), &shorter_string, &with_last, &counted, &without_inner_name];
     let mut text = text.to_owned();
     for rule in rules {
         if text.chars().nth(chars).is_none() {
@@ -310,17 +314,29 @@ mod tests {
     fn a_collection_is_shortened_before_a_field_and_keeps_its_length() {
         let shorter = shortened(ARGS, ARGS.len() - 1);
         assert!(shorter.ends_with("terms: [10, .. 4 more, 60], term: 2 }"), "{shorter}");
-        let shortest = shortened(&shorter, 76);
-        assert_eq!(shortest, r#"{ prev: { term: 1, index: 7 }, key: "a, \"}", terms: [6 items], term: 2 }"#);
+        let shortest = shortened(&shorter, 80);
+        assert_eq!(shortest, r#"Args { prev: { term: 1, index: 7 }, key: "a, \"}", terms: [6 items], term: 2 }"#);
         assert_eq!(counted_bytes(r#"b"\xfd\0a\\x""#).unwrap(), "5 bytes");
     }
 
     #[test]
     fn a_struct_that_loses_fields_keeps_its_brackets_and_whole_numbers() {
         let log = "Log { base: 0, touched: Cell { value: 18446744073709551615 }, length: 15 }";
-        assert_eq!(shortened(log, 64), "{ base: 0, touched: { value: 18446744073709551615 }, .. }");
-        assert_eq!(shortened(log, 50), "{ base: 0, touched: { .. }, .. }");
-        assert_eq!(shortened(log, 20), "{ base: 0, .. }");
+        assert_eq!(shortened(log, 68), "Log { base: 0, touched: { value: 18446744073709551615 }, .. }");
+        assert_eq!(shortened(log, 54), "Log { base: 0, touched: { .. }, .. }");
+        assert_eq!(shortened(log, 24), "Log { base: 0, .. }");
+    }
+
+    #[test]
+    fn a_change_of_variant_keeps_both_names() {
+        let texts = ["Candidate { timeout: 1.130s, votes: {S0, S1} }", "Leader { followers: {S0: 1, S1: 2} }"];
+        let [before, after] = difference(texts, 40);
+        assert!(before.starts_with("Candidate {") && after.starts_with("Leader {"), "{before} -> {after}");
+    }
+
+    #[test]
+    fn a_map_is_not_reduced_to_its_last_element() {
+        assert_eq!(shortened("{S0: Progress { next: 1 }, S1: Progress { next: 2 }}", 40), "{2 items}");
     }
 
     #[test]

@@ -52,7 +52,7 @@ impl Executions {
                 || line.closures.contains(&hit.probe) && open.turn != turn
         });
         let open = latest.get_or_insert_with(|| {
-            self.traces.push(new_trace(turn, hit.at), line.kept);
+            self.traces.push(new_trace(turn), line.kept);
             Open { position: self.traces.count() - 1, turn, probes: Vec::new() }
         });
         open.turn = turn;

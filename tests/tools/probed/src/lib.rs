@@ -6,6 +6,7 @@
 //! | [`protocol`] | Defines the plan and the recording |
 //! | `listener` | Decides what to keep of each signal |
 //! | `executions`, `field_writes` | Keep the executions of one line, and the writes of one field |
+//! | `last_reads` | Finds the values that have changed since a thread last read them |
 //! | `observation` | Turns a probe's values into reads and writes |
 //! | `ledger` | Remembers the last write to each piece of memory |
 //! | `type_names` | Interprets the names of types |
@@ -16,6 +17,7 @@
 pub mod debug_text;
 mod executions;
 mod field_writes;
+mod last_reads;
 mod ledger;
 mod listener;
 mod observation;
@@ -29,7 +31,7 @@ use std::sync::Once;
 use plumbing::listing_request::{Identity, Repetition};
 use workspace_features as _;
 
-use self::protocol::{FOLDER_VARIABLE, PLAN_FILE, Plan, RECORDING_FILE, Recording};
+use self::protocol::{Ending, FOLDER_VARIABLE, PLAN_FILE, Plan, RECORDING_FILE, Recording};
 
 /// Carries out the plan with which this process was started, and exits. It returns instead if there is no plan, or if
 /// the plan is for another test than `own_test`. `repeat` performs the run, or says why it could not finish.
@@ -43,7 +45,8 @@ pub fn serve(own_test: Option<&str>, repeat: impl FnOnce(&Repetition) -> Result<
     std::panic::set_hook(Box::new(|_| {}));
     let plan = Box::leak(Box::new(plan));
     listener::install(plan);
-    exit_with(&listener::finish(repeat(&plan.run)))
+    let ending = repeat(&plan.run).map_or_else(Ending::Unfinished, |identity| listener::ending_of(plan, identity));
+    exit_with(&listener::finish(ending))
 }
 
 fn folder() -> Option<PathBuf> {

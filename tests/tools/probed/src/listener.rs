@@ -1,9 +1,9 @@
 //! Keeps the probe hits that a plan asks for. Its memory does not grow with the length of the run.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use labsim::line_probes::{self, Position, Signal};
+use labsim::moments::{self, Moment};
 use labsim::node::Node;
 use parking_lot::Mutex;
 use plumbing::listing_request::{DiskCopy, Identity, Turn};
@@ -11,7 +11,9 @@ use plumbing::listing_request::{DiskCopy, Identity, Turn};
 use crate::executions::Executions;
 use crate::ledger::Life;
 use crate::observation::{Observer, Visit};
-use crate::protocol::{Actor, Ends, Hit, LinePlan, Meaning, Plan, Point, Recording, Search, Trace, probe_position};
+use crate::protocol::{
+    Actor, Ending, Ends, Hit, LinePlan, Meaning, Plan, Point, Recording, Search, Trace, probe_position,
+};
 
 /// How many hits are kept from the start of a turn, and as many from its end.
 const HITS_KEPT: usize = 20_000;
@@ -38,6 +40,10 @@ struct Listener {
     found: Vec<Turn>,
     executions: Executions,
     latest: Ends<Turn>,
+    reached: Vec<Vec<bool>>,
+    /// True once the rest of the run can only add to `reached`.
+    is_served: bool,
+    watches_checkpoints: bool,
 }
 
 pub(crate) fn install(plan: &'static Plan) {
@@ -53,25 +59,46 @@ pub(crate) fn install(plan: &'static Plan) {
         found: Vec::new(),
         executions: Executions::default(),
         latest: Ends::default(),
+        reached: plan.probes.iter().map(|probes| vec![false; probes.len()]).collect(),
+        is_served: false,
+        watches_checkpoints: false,
     });
     line_probes::listen(hear);
 }
 
-pub(crate) fn finish(ending: Result<Identity, String>) -> Recording {
-    // A thread that the simulator has abandoned may hold the lock. Such a run has an error as its ending.
+/// Compares the `identity` of a replay with that of the ordinary run.
+pub(crate) fn ending_of(plan: &Plan, identity: Identity) -> Ending {
+    if identity == plan.run.identity { Ending::Same } else { Ending::Differs }
+}
+
+pub(crate) fn finish(ending: Ending) -> Recording {
+    // A thread that the simulator has abandoned may hold the lock. Such a run is unfinished.
     match LISTENER.try_lock().and_then(|mut listener| listener.take()) {
         Some(listener) => listener.into_recording(ending),
-        None => Recording {
-            ending: ending.and(Err("a thread is stuck in a probe".to_owned())),
-            is_disturbed: false,
-            traces: Vec::new(),
-            found: Vec::new(),
-            executions: Ends::default(),
-            ran_in_copy: false,
-            fields: Vec::new(),
-            latest: Ends::default(),
-        },
+        None if matches!(ending, Ending::Unfinished(_)) => Recording { ending, ..Recording::default() },
+        None => {
+            Recording { ending: Ending::Unfinished("a thread is stuck in a probe".to_owned()), ..Recording::default() }
+        }
     }
+}
+
+/// Stops the replay at a checkpoint, if it has all that the plan needs.
+fn reach(moment: Moment, _: u32) {
+    let Moment::Event(event) = moment else { return };
+    // A value's `Debug` code may print, which is an event.
+    let Some(mut guard) = LISTENER.try_lock() else { return };
+    let Some(listener) = &mut *guard else { return };
+    let plan = listener.plan;
+    let Some((hash, position)) = plan.run.checkpoints.get(&event).zip(line_probes::position()) else { return };
+    let has = |turns: &BTreeSet<Turn>| listener.has_searched(event) && turns.iter().all(|turn| listener.is_over(*turn));
+    if !plan.until.as_ref().is_some_and(has) {
+        return listener.is_served = listener.observer.last_reads.is_empty() && has(&plan.turns);
+    }
+    let Some(mut listener) = guard.take() else { return };
+    let unfinished = Vec::from_iter(plan.turns.iter().filter(|turn| !listener.is_over(**turn)));
+    listener.traces.retain(|turn, _| !unfinished.contains(&turn));
+    let ending = if position.hash == *hash { Ending::SameSoFar } else { Ending::Differs };
+    crate::exit_with(&listener.into_recording(ending));
 }
 
 fn hear(position: &Position, signal: Signal<'_>) {
@@ -79,7 +106,8 @@ fn hear(position: &Position, signal: Signal<'_>) {
     listener.iter_mut().for_each(|listener| listener.hear(position, signal));
     if let Some(listener) = listener.take_if(|listener| listener.hang_hits == HANG_HITS) {
         let identity = Identity { hash: position.hash, operations: position.operations, fails: true };
-        crate::exit_with(&listener.into_recording(Ok(identity)));
+        let ending = ending_of(listener.plan, identity);
+        crate::exit_with(&listener.into_recording(ending));
     }
 }
 
@@ -94,6 +122,15 @@ impl Listener {
             _ => return,
         };
         self.hits += 1;
+        let (file, index) = probe_position(probe);
+        self.reached[file][index] = true;
+        if self.is_served {
+            return;
+        }
+        if !self.watches_checkpoints && !position.is_nested && !self.plan.run.checkpoints.is_empty() {
+            self.watches_checkpoints = true;
+            moments::observe(reach);
+        }
         let line_probes::Turn { thread, waits, node, .. } = position.turn;
         let copy = if position.is_nested { self.copies } else { 0 };
         let turn = Turn { copy, thread, waits, node: node.map(|node| node.0) };
@@ -108,7 +145,7 @@ impl Listener {
             is_kept: is_in_plan || line.is_some(),
             has_variables,
         };
-        let (file, index) = probe_position(probe);
+        self.observer.last_reads.note_hit(visit.point);
         let meaning = &self.plan.probes[file][index];
         let mut hit = Hit { probe, order: self.hits, at: position.at, event: position.event, ..Hit::default() };
         match signal {
@@ -126,7 +163,23 @@ impl Listener {
         if let Some(line) = line {
             self.executions.add(line, turn, hit);
         } else if is_in_plan {
-            self.traces.entry(turn).or_insert_with(|| new_trace(turn, position.at)).hits.push(hit, HITS_KEPT);
+            hit.own_time = line_probes::own_time();
+            self.traces.entry(turn).or_insert_with(|| new_trace(turn)).hits.push(hit, HITS_KEPT);
+        }
+    }
+
+    /// Returns true if `turn` can have no further hits. It is called outside any nested simulation.
+    fn is_over(&self, turn: Turn) -> bool {
+        if turn.copy == 0 { line_probes::is_over(turn.thread, turn.waits) } else { turn.copy <= self.copies }
+    }
+
+    /// Returns true if the plan's search can find nothing after `event`.
+    fn has_searched(&self, event: u64) -> bool {
+        match self.plan.search {
+            Search::Nothing => true,
+            Search::Hit(order) => order <= self.hits,
+            Search::Copy(copy) => copy.event <= event,
+            Search::Line(_) | Search::Field(_) | Search::Latest(_) => false,
         }
     }
 
@@ -173,9 +226,11 @@ impl Listener {
         (is_own && !is_return).then_some(line)
     }
 
-    fn into_recording(self, ending: Result<Identity, String>) -> Recording {
+    fn into_recording(self, ending: Ending) -> Recording {
         Recording {
             ending,
+            missed_changes: self.observer.missed_changes(),
+            reached: self.reached,
             is_disturbed: self.observer.formatter.is_disturbing,
             traces: self.traces.into_values().collect(),
             found: self.found,
@@ -187,10 +242,9 @@ impl Listener {
     }
 }
 
-/// Describes the running thread, whose turn this is. `at` is the current time.
-pub(crate) fn new_trace(turn: Turn, at: Duration) -> Trace {
-    let clock_ahead_us = line_probes::own_time().as_micros() as i64 - at.as_micros() as i64;
-    Trace { turn, actor: actor(), clock_ahead_us, hits: Ends::default() }
+/// Describes the running thread, whose turn this is.
+pub(crate) fn new_trace(turn: Turn) -> Trace {
+    Trace { turn, actor: actor(), hits: Ends::default() }
 }
 
 pub(crate) fn actor() -> Actor {

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use plumbing::listing_request::{DiskCopy, Identity, Repetition, Turn};
+use plumbing::listing_request::{DiskCopy, Repetition, Turn};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -27,6 +27,8 @@ pub struct Plan {
     pub types: Vec<TypeDefinition>,
     /// The turns whose hits are kept.
     pub turns: BTreeSet<Turn>,
+    /// The replay may stop once these turns are over, and its search is done. With `None`, it covers the whole run.
+    pub until: Option<BTreeSet<Turn>>,
     /// What else to look for.
     pub search: Search,
     /// Which values are formatted.
@@ -171,13 +173,13 @@ pub struct FieldPlan {
 }
 
 /// The result of a replay.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub struct Recording {
-    /// The identity of the run, or why it could not finish.
-    pub ending: Result<Identity, String>,
+    /// How the replay has ended.
+    pub ending: Ending,
     /// True if formatting a value has changed that value.
     pub is_disturbed: bool,
-    /// The plan's turns that have any hits, in ascending order.
+    /// The plan's turns that have any hits, in ascending order. After an early stop, they are only those that are over.
     pub traces: Vec<Trace>,
     /// The turns that the search has found, or the turn that hangs. The last one ran last.
     pub found: Vec<Turn>,
@@ -189,6 +191,35 @@ pub struct Recording {
     pub fields: Vec<FieldWrites>,
     /// The result of [`Search::Latest`], with one item for each hit. It has no first items.
     pub latest: Ends<Turn>,
+    /// For each file, whether each of its probes was reached.
+    pub reached: Vec<Vec<bool>>,
+    /// The values that have changed since the last turn of a thread has read them, if that turn is in the plan.
+    pub missed_changes: Vec<MissedChange>,
+}
+
+/// How a replay has ended.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub enum Ending {
+    /// It is the same as the ordinary run.
+    Same,
+    /// It was stopped early, and was the same until then.
+    SameSoFar,
+    /// It differs from the ordinary run.
+    #[default]
+    Differs,
+    /// It could not finish, for this reason.
+    Unfinished(String),
+}
+
+/// A write after which a thread that has read the value has not run any traced code.
+#[derive(Serialize, Deserialize)]
+pub struct MissedChange {
+    /// The thread's last read.
+    pub read: Point,
+    /// The write that has given the value its final text.
+    pub write: Point,
+    /// That text.
+    pub text: String,
 }
 
 /// The first and the last items of a sequence.
@@ -209,8 +240,6 @@ pub struct Trace {
     pub turn: Turn,
     /// Who runs the turn.
     pub actor: Actor,
-    /// How far the clock of its node is ahead of the run's, in microseconds.
-    pub clock_ahead_us: i64,
     /// The hits.
     pub hits: Ends<Hit>,
 }
@@ -235,6 +264,8 @@ pub struct Hit {
     pub order: u64,
     /// The virtual time.
     pub at: Duration,
+    /// The time on the clock of the thread's node.
+    pub own_time: Duration,
     /// The number of the thread's latest event.
     pub event: u64,
     /// The result of a condition.

@@ -116,7 +116,14 @@ pub(super) fn shows(listing: &str, (file, lines): &Change) -> bool {
 
 /// Returns the file and the line of a row in a listing.
 fn place_of(row: &str) -> Option<(&str, usize)> {
-    Place::parse(row.strip_prefix([' ', '>'])?.split_whitespace().next()?).file_and_line()
+    let first_word = row.strip_prefix([' ', '>'])?.split_whitespace().next()?;
+    Place::parse(table_row(row).map_or(first_word, |(_, place)| place)).file_and_line()
+}
+
+/// Returns the number for `--at` and the place in a row of one of a listing's tables.
+pub(super) fn table_row(row: &str) -> Option<(u64, &str)> {
+    let mut words = row.split_once("  #")?.1.split_whitespace();
+    Some((words.next()?.parse().ok()?, words.find(|word| word.contains(".rs:"))?))
 }
 
 /// Returns the numbers of the lines of `after` that differ from `before`, or of the two lines around a removal.
@@ -138,6 +145,7 @@ mod tests {
         assert_eq!(changed_lines("a\nb\nc\n", "a\nB\nc\n"), 2..=2);
         assert_eq!(changed_lines("a\nb\nc\n", "a\nc\n"), 1..=2);
         assert_eq!(place_of("> peer.rs:12  | let x = 1;"), Some(("peer.rs", 12)));
+        assert_eq!(place_of("  x = 1  #7  0.100 S3  log.rs:9  x = 1;"), Some(("log.rs", 9)));
         assert_eq!(place_of("0.470 S0, thread `a` handles call 9: AppendEntries"), None);
     }
 }

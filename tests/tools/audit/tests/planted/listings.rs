@@ -147,7 +147,18 @@ impl Lab {
 
     /// Runs the command with which `listing` ends.
     fn go_further(&self, listing: &Output) -> Output {
-        self.run(listing.text.trim_end().rsplit_once("One step further back: cargo lab ").expect("it has a command").1)
+        self.run(listing.text.trim_end().rsplit_once("To follow one of them: cargo lab ").expect("it has a command").1)
+    }
+
+    /// Follows the first row in the tables of `listing` that contains `words`.
+    fn follow(&self, listing: &Output, words: &str) -> Output {
+        let (_, tables) = listing.text.split_once("\n\n").expect("it has tables");
+        let (_, row) = tables.split_once(words).unwrap_or_else(|| panic!("no row has `{words}`"));
+        let line = tables[..tables.len() - row.len()].lines().next_back().unwrap_or_default();
+        let (_, number) = line.split_once('#').or_else(|| row.split_once('#')).expect("the row has a number");
+        let (_, command) = listing.text.trim_end().rsplit_once("cargo lab ").expect("it has a command");
+        let (command, _) = command.rsplit_once(' ').expect("the command ends with a number");
+        self.run(&format!("{command} {}", number.split(' ').next().unwrap_or_default()))
     }
 }
 
@@ -207,8 +218,9 @@ fn a_store_that_never_records_a_number_is_listed() {
 fn a_repeated_install_is_listed_although_provided_code_holds_the_lock() {
     with_scratch_copy(|copy| {
         let lab = Lab::of(copy, "shards", &[["shard.rs", "if number > self.number {", "if number >= self.number {"]]);
-        let listing = lab.list_failure("join_leave_basic_4a").has(&["if number >= self.number", "3 >= 3: yes"]);
-        listing.lacks("replica/").matches_snapshot("repeated-install");
+        let listing = lab.list_failure("join_leave_basic_4a").lacks("replica/");
+        lab.follow(&listing, "receives entry 174").has(&["if number >= self.number", "3 >= 3: yes"]);
+        listing.matches_snapshot("repeated-install");
     });
 }
 
@@ -262,8 +274,10 @@ fn a_passing_run_lists_a_call_and_a_line() {
         let call = why("--lines --call 1").has(&["handles call 1 from"]).has(&["reply to call 1"]);
         assert_eq!(call.code, 0);
         let length = call.text.lines().count();
-        call.has(&["note: building a copy of your code"]).lacks("view.rs").matches_snapshot("call");
-        assert!(why("--lines --call 1 --verbose").lacks("Folded").text.lines().count() > length);
+        call.lacks("view.rs").matches_snapshot("call");
+        assert!(
+            why("--lines --call 1 --verbose").lacks("Folded").lacks("building a copy").text.lines().count() > length
+        );
 
         let commit = lab.place("raft/src/state.rs", "if by_majority > self.commit_index");
         why(&format!("--line {commit}")).has(&["1 > 0: yes"]).matches_snapshot("line");
@@ -308,9 +322,10 @@ fn a_scenario_and_its_saved_run_are_listed() {
 
         lab.run("run target/no-votes.scenario --seeds 1").has(&["= lines: ", "no-votes.scenario-0.run", "--lines"]);
         let list_saved_run = || lab.run("why ../target/lab/no-votes.scenario-0.run --lines");
-        let listing = list_saved_run().has(&["state.stand();"]).text;
+        let listing = list_saved_run();
+        lab.follow(&listing, "`ticker`").has(&["state.stand();"]);
         fs::write(&scenario, "wait for a leader\n").unwrap();
-        assert_eq!(list_saved_run().text, listing);
+        assert_eq!(list_saved_run().text, listing.text);
     });
 }
 
@@ -438,7 +453,7 @@ fn a_listing_changes_no_file_or_build_and_uses_the_students_wrapper() {
         let times = || Vec::from_iter(files.iter().map(|file| file.metadata().unwrap().modified().unwrap()));
         let before = times();
         let mut command = lab.command("why basic_agree_2b --seed 0 --lines --call 1");
-        Output::of(command.env("RUSTC_WRAPPER", &wrapper)).has(&["handles call 1"]);
+        Output::of(command.env("RUSTC_WRAPPER", &wrapper)).has(&["handles call 1"]).has(&["note: building a copy"]);
         assert!(fs::read_to_string(log).unwrap().contains("lines/copy/raft/src/lib.rs"));
 
         with_module(copy, &fs::read_to_string(lab.folder.join("raft/src/added.rs")).unwrap());
@@ -483,7 +498,10 @@ impl Lab {
             let line = word_after(&why(&format!("--line {file}:1")).errors, "the nearest is line ").unwrap();
             listing = why(&format!("--line {file}:{line}"));
         }
-        assert!(listing.code == 0 && !listing.errors.contains("this run"), "{test}");
+        // The listing of a call stops early, but that of a field compares the whole run.
+        for listing in [&listing, &why("--field none --lines")] {
+            assert!(listing.code == 0 && !listing.errors.contains("this run"), "{test}");
+        }
         if let Some((_, counts)) = listing.errors.split_once("rejects ") {
             let numbers = Vec::from_iter(counts.split(' ').filter_map(|word| word.parse::<usize>().ok()));
             assert!(numbers[0] * 20 <= numbers[1], "{test}: {counts}");

@@ -62,7 +62,11 @@ pub(crate) struct Placed {
 
 /// Places the probes in `text`, which is the file with this `position`. Returns `None` if it cannot be parsed.
 pub(crate) fn place(position: usize, text: &str) -> Option<Placed> {
-    let stream: TokenStream = text.parse().ok()?;
+    // The tokens must keep their positions, so a shebang becomes spaces.
+    let has_shebang = text.strip_prefix("#!").is_some_and(|rest| !rest.trim_start().starts_with('['));
+    let shebang = text.lines().next().filter(|_| has_shebang).unwrap_or_default();
+    let code = " ".repeat(shebang.len()) + &text[shebang.len()..];
+    let stream: TokenStream = code.parse().ok()?;
     let file: syn::File = syn::parse2(stream.clone()).ok()?;
     let tokens = Tokens::new(stream, text.lines().count());
     let mut inserter = Inserter { position, text, tokens, ..Inserter::default() };

@@ -107,8 +107,11 @@ impl Inserter<'_> {
     pub(super) fn inputs(&self, expression: &Expr, pattern: Option<&Pat>) -> Reading {
         let (scrutinee, patterns) = match (expression, pattern) {
             (Expr::Match(choice), _) => (&*choice.expr, Vec::from_iter(choice.arms.iter().map(|arm| &arm.pat))),
-            (Expr::If(syn::ExprIf { cond, .. }), _) if matches!(**cond, Expr::Let(_)) => {
-                return self.inputs(cond, None);
+            (Expr::If(syn::ExprIf { cond, .. }), _) if matches!(variables::first_operand(cond), Expr::Let(_)) => {
+                return self.inputs(variables::first_operand(cond), None);
+            }
+            (Expr::Binary(_), _) if matches!(variables::first_operand(expression), Expr::Let(_)) => {
+                return self.inputs(variables::first_operand(expression), None);
             }
             (Expr::Let(binding), _) => (&*binding.expr, vec![&*binding.pat]),
             (_, pattern) => (expression, Vec::from_iter(pattern)),
@@ -123,7 +126,9 @@ impl Inserter<'_> {
             let mut own = self.place(input, false);
             if std::ptr::eq(input, scrutinee) {
                 match pattern {
-                    Some(Pat::Struct(fields)) if std::ptr::eq(input, expression) => {
+                    Some(Pat::Struct(fields))
+                        if std::ptr::eq(input, expression) && !variables::may_be_variant(fields) =>
+                    {
                         reading.append(self.fields_in_pattern(input, fields));
                         continue;
                     }

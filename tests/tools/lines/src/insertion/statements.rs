@@ -82,14 +82,7 @@ impl Inserter<'_> {
         });
         self.variables.clear();
         let parameters = self.bind(parameters, &header);
-        let receiver = signature
-            .receiver()
-            .filter(|it| matches!(it.kind, syn::ReceiverKind::Reference(..)))
-            .map(|_| "self".to_owned());
-        let arguments = receiver.into_iter().chain(parameters.values.iter().map(|it| it.label.clone()));
-        let defines_macro = self.text[whole.bytes.clone()].contains("macro_rules!");
-        let arguments = arguments.filter(|_| !defines_macro).collect();
-        self.enter(start, Kind::Function { name, arguments, matters, computes: !is_trivial }, &whole);
+        self.enter(start, Kind::Function { name, matters, computes: !is_trivial }, &whole);
         self.report_values(start, Role::Parameters, parameters, &header);
         if body.stmts.is_empty() {
             self.report(start, Kind::Outcome(Outcome::EmptyBlock), &header);
@@ -228,8 +221,7 @@ impl Inserter<'_> {
     fn local(&mut self, local: &Local, code: &Code) {
         let value = local.init.as_ref().map(|init| &*init.expr);
         let otherwise = local.init.as_ref().and_then(|init| init.diverge.as_ref());
-        let pattern = otherwise.is_none().then_some(&local.pat);
-        let inputs = value.map(|value| self.inputs(value, pattern)).unwrap_or_default();
+        let inputs = value.map(|value| self.inputs(value, Some(&local.pat))).unwrap_or_default();
         let step = self.begin_step(code, None, value.is_some_and(variables::is_routine), inputs);
         if let Some(value) = value {
             self.with_loans(code, value, Ending::Bound, Box::new(|this| this.expression(value, false)));

@@ -103,3 +103,9 @@ fn an_error_drops_the_probe_that_it_points_to_and_then_ever_more() {
     let suspects = source.suspects(&probed, &[probed.text.find("c()").unwrap()]);
     assert_eq!(Vec::from_iter(suspects.iter().map(|index| source.probes[*index].line)), [1, 1, 1]);
 }
+
+#[test]
+fn a_file_with_a_shebang_gets_its_probes() {
+    let probed = source("#!/usr/bin/env rüst\nfn f() { g(); }").probed().text;
+    assert!(probed.starts_with("#!/usr/bin/env rüst\nfn f() { let __entered"), "{probed}");
+}

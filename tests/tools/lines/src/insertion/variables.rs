@@ -20,6 +20,24 @@ pub(super) fn patterns_in(condition: &Expr) -> Vec<&Pat> {
     }
 }
 
+/// Returns the operand of a chain of `&&` that is evaluated first.
+pub(super) fn first_operand(condition: &Expr) -> &Expr {
+    match condition {
+        Expr::Binary(chain) if matches!(chain.op, BinOp::And(_)) => first_operand(&chain.left),
+        _ => condition,
+    }
+}
+
+/// Returns true if `pattern` names its type with a path such as `Role::Leader`. A variant's fields cannot be read by name.
+pub(super) fn may_be_variant(pattern: &syn::PatStruct) -> bool {
+    pattern
+        .path
+        .segments
+        .iter()
+        .nth_back(1)
+        .is_some_and(|owner| owner.ident.to_string().starts_with(char::is_uppercase))
+}
+
 /// Returns the places that `expression` reads in any case, with how each of them is shown.
 pub(super) fn inputs(expression: &Expr) -> Vec<(&Expr, Showing)> {
     struct Inputs<'a>(Vec<(&'a Expr, Showing)>, Showing);

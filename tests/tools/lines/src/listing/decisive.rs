@@ -5,23 +5,20 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use plumbing::listing_request::{Choice, Moment, Question, Relevance};
-use probed::protocol::Trace;
+use probed::protocol::{Trace, Writer};
 
 use super::handler::{self, Handler};
 use super::tree::changes_state;
-use crate::origins::slice::conditions_behind;
+use crate::origins::links::Links;
 use crate::origins::steps::{Spot, Steps};
-use crate::probe::{Kind, Role};
+use crate::probe::Kind;
 use crate::recorded::Recorded;
 use crate::source::file_number;
 
 /// How many iterations of an endless loop are shown.
 const ENDLESS_ITERATIONS: usize = 2;
-/// The most lines of a turn whose values are followed if none of them is marked, and the distance between two of them.
+/// The most conditions and changes that count as deciding if no single line is known to.
 const ROOTS_MAX: usize = 16;
-const ROOT_DISTANCE: u32 = 3;
-/// What is added to the distance of a line that runs after the decisive work.
-const LATER_WORK_DISTANCE: u32 = 15;
 
 /// A turn that may be listed.
 pub(super) struct Candidate<'r> {
@@ -46,13 +43,13 @@ impl<'r> Candidate<'r> {
 pub(super) struct Decision {
     /// The hit that gets the mark, and the line that it is on.
     pub(super) mark: Option<(usize, usize)>,
-    /// The places whose values are followed, each with its distance.
-    pub(super) roots: Vec<(Spot, u32)>,
+    /// The values, conditions and statements that decide.
+    pub(super) roots: Vec<Spot>,
+    /// The order of the first hit after the marked statement, if nothing that follows can have caused the failure.
+    pub(super) cut: Option<u64>,
     /// In an endless loop, the hits that begin the iterations that are shown, and the first hit that is not shown.
     pub(super) iterations: Vec<usize>,
     pub(super) end: Option<usize>,
-    /// True if the turn ends normally, and no line is marked, or only the one at which the thread waits.
-    pub(super) is_inconclusive: bool,
     /// True if the marked line is not known to make the change that the report is about.
     pub(super) is_beside_change: bool,
 }
@@ -75,7 +72,12 @@ pub(super) fn candidates<'r>(recorded: &Recorded<'r>, choice: &Choice) -> Vec<Ca
     let ends = [(found.first(), Relevance::Marked), (found.last().filter(|_| found.len() > 1), Relevance::Cited)];
     for (turn, relevance) in ends {
         let trace = turn.and_then(|turn| recorded.trace(*turn));
-        all.extend(trace.map(|trace| Candidate { trace, relevance, events: Vec::new(), share: 0..u64::MAX }));
+        all.extend(trace.map(|trace| Candidate {
+            trace,
+            relevance,
+            events: Vec::new(),
+            share: share_in(recorded, trace),
+        }));
     }
 
     // A cause is more likely just before the marked turn than long before it, or after it.
@@ -101,6 +103,13 @@ pub(super) fn candidates<'r>(recorded: &Recorded<'r>, choice: &Choice) -> Vec<Ca
     all
 }
 
+/// Returns the events of `trace` that belong to the position which `--at` asks for, or else all.
+fn share_in(recorded: &Recorded<'_>, trace: &Trace) -> Range<u64> {
+    let Question::At(order) = recorded.request.question else { return 0..u64::MAX };
+    let hit = trace.hits.iter().find(|hit| hit.order == order);
+    hit.map_or(0..u64::MAX, |hit| recorded.work_around(trace.turn, hit.event))
+}
+
 impl Decision {
     /// Finds what decides in the turn of `candidate`, whose hits are `steps`.
     pub(super) fn of(
@@ -113,14 +122,13 @@ impl Decision {
             Question::Failure(_) if recorded.request.run.hangs => return Self::of_endless_loop(steps),
             Question::Failure(choice) if candidate.relevance == Relevance::Marked && steps.turn().copy == 0 => {
                 let conditions = handler::skipping_conditions(steps, choice, own_work).unwrap_or_default();
-                let mut decisions =
-                    conditions.into_iter().map(|hit| Self::at(recorded, steps, hit, steps.probe(hit).line));
+                let mut decisions = conditions.into_iter().map(|hit| Self::at(steps, hit, steps.probe(hit).line));
                 if let Some(mut first) = decisions.next() {
-                    first.roots.extend(decisions.flat_map(|other| other.roots).map(later));
-                    return first;
+                    first.roots.extend(decisions.flat_map(|other| other.roots));
+                    return Self { cut: None, ..first };
                 }
                 if let Some(handler) = handler::of(steps, choice, candidate) {
-                    return Self::in_handler(recorded, steps, own_work, handler, choice.is_omission);
+                    return Self::in_handler(recorded, steps, handler);
                 }
                 marked_hit(steps, choice, candidate.events[0]).or_else(|| only_change(recorded, steps, own_work))
             }
@@ -131,73 +139,54 @@ impl Decision {
             |(hit, _): &(usize, usize)| steps.end_of_statement(*hit) == steps.hits.len() && !is_panic(recorded);
         match marked {
             Some((hit, line)) if !is_waiting(&(hit, line)) || matches!(recorded.request.question, Question::At(_)) => {
-                Self::at(recorded, steps, hit, line)
+                Self::at(steps, hit, line)
             }
-            _ => {
-                let roots = marked
-                    .map(|(hit, _)| (Spot::of(hit), 0))
-                    .into_iter()
-                    .chain(latest_roots(steps, |hit| own_work[hit]))
-                    .collect();
-                Self { mark: marked, roots, is_inconclusive: !is_panic(recorded), ..Self::default() }
-            }
+            _ => Self { mark: marked, roots: work_of(steps, own_work), ..Self::default() },
         }
     }
 
-    /// Marks the condition that keeps a stalled thread idle: the `root` that depends on the most suspicious value, or else
-    /// the last one.
-    pub(super) fn mark_condition(&mut self, steps: &Steps<'_>, root: Option<Spot>) {
-        let mut candidates = root.map(|root| root.hit).into_iter().chain((0..steps.hits.len()).rev());
-        self.mark = candidates.find(|hit| steps.is_condition(*hit)).map(|hit| (hit, steps.probe(hit).line));
-        self.is_inconclusive = self.mark.is_none();
+    /// Marks the condition that keeps a stalled thread idle. It is the first that depends on a value from the turn in which
+    /// the thread last acted, or else the last one.
+    pub(super) fn of_idle_thread(links: Links<'_, '_>, choice: &Choice) -> Self {
+        let steps = links.steps;
+        let last_act = choice.turns.iter().find(|it| it.relevance == Relevance::Marked).map(|it| it.moment.turn);
+        let is_from_last_act = |spot: &Spot| {
+            let writer = steps.hits[spot.hit].values.get(spot.value).map(|value| value.writer);
+            matches!(writer, Some(Writer::Known { since, .. }) if Some(since.turn) == last_act)
+        };
+        let mut conditions = (0..steps.hits.len()).filter(|hit| steps.is_condition(*hit));
+        let mut latest = conditions.clone().skip(conditions.clone().count().saturating_sub(2 * ROOTS_MAX));
+        let idling = latest.find(|hit| links.walk(&[Spot::of(*hit)], |_| true).iter().any(is_from_last_act));
+        let decision = idling.or(conditions.next_back()).map(|hit| Self::at(steps, hit, steps.probe(hit).line));
+        Self { cut: None, ..decision.unwrap_or_default() }
     }
 
     /// Marks the write or the condition that decides among the hits of `handler`, which a dispatching line has called.
-    fn in_handler(
-        recorded: &Recorded<'_>,
-        steps: &Steps<'_>,
-        own_work: &[bool],
-        Handler { hits: handler, marked }: Handler,
-        is_omission: bool,
-    ) -> Self {
-        let in_handler = Vec::from_iter((0..own_work.len()).map(|hit| handler.contains(&hit)));
+    fn in_handler(recorded: &Recorded<'_>, steps: &Steps<'_>, Handler { hits: handler, marked }: Handler) -> Self {
+        let in_handler = Vec::from_iter((0..steps.hits.len()).map(|hit| handler.contains(&hit)));
+        if let Some((hit, line)) = only_change(recorded, steps, &in_handler) {
+            return Self::at(steps, hit, line);
+        }
         let is_own_condition =
             |hit: &usize| steps.is_condition(*hit) && steps.call_of(*hit) == steps.call_of(handler.start);
         // A condition before the report's line has only let that line run.
-        let deciding = handler.clone().rfind(is_own_condition).max(marked).map(|hit| (hit, steps.probe(hit).line));
-        let write = only_change(recorded, steps, &in_handler);
-        let mut decision = match write.or(deciding) {
-            Some((hit, line)) => Self::at(recorded, steps, hit, line),
-            None => Self::default(),
-        };
-        decision.is_beside_change = write.is_none();
-        // Only a known write narrows the search. If something is missing, the work after the handler may have omitted it.
-        if write.is_none() || is_omission {
-            decision.roots.extend(latest_roots(steps, |hit| in_handler[hit]));
-        }
-        if is_omission {
-            decision
-                .roots
-                .extend(latest_roots(steps, |hit| own_work[hit] && hit >= handler.end).into_iter().map(later));
-        }
-        decision
+        let deciding = handler.clone().rfind(is_own_condition).max(marked);
+        let mut decision = deciding.map(|hit| Self::at(steps, hit, steps.probe(hit).line)).unwrap_or_default();
+        decision.roots.extend(work_of(steps, &in_handler));
+        Self { cut: None, is_beside_change: true, ..decision }
     }
 
-    fn at(recorded: &Recorded<'_>, steps: &Steps<'_>, hit: usize, line: usize) -> Self {
+    fn at(steps: &Steps<'_>, hit: usize, line: usize) -> Self {
         let statement = steps.statement_of(hit).unwrap_or(hit);
-        let mut roots = vec![(Spot::of(statement), 0)];
-        roots.extend(steps.spots(hit).map(|spot| (spot, 0)));
-        roots.extend(conditions_behind(steps, statement, 0));
+        let end = steps.end_of_statement(statement);
         // A call may make the change that the report marks.
-        let inside =
-            (statement..steps.end_of_statement(statement)).filter(|hit| changes_state(steps.sources, steps.hits[*hit]));
-        let is_of_failure = |hit: &usize| changes_field_of_failure(recorded, steps, *hit);
-        let has_that_change = inside.clone().any(|hit| is_of_failure(&hit));
-        for change in inside.rev().filter(|hit| !has_that_change || is_of_failure(hit)).take(ROOTS_MAX) {
-            roots.push((target_of(steps, change), ROOT_DISTANCE));
-            roots.extend(conditions_behind(steps, change, ROOT_DISTANCE));
-        }
-        Self { mark: Some((hit, line)), roots, ..Self::default() }
+        let changes = (statement..end).filter(|hit| changes_state(steps.sources, steps.hits[*hit])).take(ROOTS_MAX);
+        let mut roots = Vec::from_iter(steps.spots(hit).chain(changes.clone().map(|change| target_of(steps, change))));
+        roots.push(Spot::of(statement));
+        roots.extend(changes.chain([statement]).flat_map(|hit| steps.leading_to(hit)).map(Spot::of));
+        // The branch that a condition has chosen is a part of its decision.
+        let cut = steps.hits.get(end).filter(|_| !steps.is_condition(hit)).map(|next| next.order);
+        Self { mark: Some((hit, line)), roots, cut, ..Self::default() }
     }
 
     /// The endless loop is the outermost one that still repeats at the end of the turn.
@@ -208,7 +197,7 @@ impl Decision {
             *loops.entry((steps.call_of(hit), steps.hits[hit].probe)).or_default() += 1;
         }
         let Some(((_, endless), _)) = loops.into_iter().find(|(_, count)| *count > 1) else {
-            return Self { roots: latest_roots(steps, |_| true), ..Self::default() };
+            return Self::default();
         };
         let line = steps.sources.probe(endless).line;
         let is_header = |hit: &usize| {
@@ -224,14 +213,9 @@ impl Decision {
         let shown = Vec::from_iter(iterations.by_ref().take(ENDLESS_ITERATIONS));
         let end = iterations.next();
         let first_iteration = shown[0]..shown.get(1).copied().unwrap_or(steps.hits.len());
-        let roots =
-            first_iteration.filter(|hit| steps.is_condition(*hit)).take(ROOTS_MAX).map(|hit| (Spot::of(hit), 0));
+        let roots = first_iteration.filter(|hit| steps.is_condition(*hit)).map(Spot::of);
         Self { mark: Some((shown[0], line)), roots: roots.collect(), iterations: shown, end, ..Self::default() }
     }
-}
-
-fn later((root, distance): (Spot, u32)) -> (Spot, u32) {
-    (root, distance + LATER_WORK_DISTANCE)
 }
 
 fn is_panic(recorded: &Recorded<'_>) -> bool {
@@ -295,25 +279,11 @@ pub(super) fn own_work(recorded: &Recorded<'_>, candidate: &Candidate<'_>, steps
         .collect()
 }
 
-/// Returns the conditions, changes and results among the hits that are meant, the latest of each line first.
-fn latest_roots(steps: &Steps<'_>, is_meant: impl Fn(usize) -> bool) -> Vec<(Spot, u32)> {
-    let mut roots = Vec::new();
-    let mut probes = Vec::new();
-    for hit in (0..steps.hits.len()).rev().filter(|hit| is_meant(*hit)) {
-        let is_output = steps.role(hit) == Some(Role::Result) && steps.is_near_top(hit);
-        if steps.is_condition(hit) || is_output || changes_state(steps.sources, steps.hits[hit]) {
-            let probe = steps.hits[hit].probe;
-            let rank = probes.iter().position(|known| *known == probe).unwrap_or_else(|| {
-                probes.push(probe);
-                probes.len() - 1
-            });
-            roots.push((target_of(steps, hit), rank as u32 * ROOT_DISTANCE));
-        }
-        if probes.len() == ROOTS_MAX || roots.len() == 8 * ROOTS_MAX {
-            break;
-        }
-    }
-    roots
+/// Returns the last conditions and changes among the hits that are `meant`. Any of them may decide if no line is known to.
+fn work_of(steps: &Steps<'_>, meant: &[bool]) -> Vec<Spot> {
+    let may_decide = |hit: &usize| steps.is_condition(*hit) || changes_state(steps.sources, steps.hits[*hit]);
+    let hits = (0..meant.len()).rev().filter(|hit| meant[*hit]).filter(may_decide);
+    hits.take(ROOTS_MAX).map(|hit| target_of(steps, hit)).collect()
 }
 
 /// Returns the value that `hit` is about, and not one of its collections.

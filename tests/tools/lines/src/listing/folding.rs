@@ -39,8 +39,6 @@ pub(super) struct Focus {
     pub(super) essential: BTreeSet<u64>,
     /// The orders of the hits that those depend on.
     pub(super) deciding: BTreeSet<u64>,
-    /// The orders of the hits in functions that return without using their arguments.
-    pub(super) stubs: BTreeSet<u64>,
 }
 
 pub(super) struct Folding<'f> {
@@ -53,6 +51,12 @@ pub(super) struct Folding<'f> {
 impl Folding<'_> {
     pub(super) fn shows_all(&self) -> bool {
         self.helpers == Helpers::All
+    }
+
+    /// Returns true if `call` must be shown itself, and not only through its callees.
+    pub(super) fn needs_own_lines(&self, call: &Group<'_>) -> bool {
+        let own = call.nodes.iter().filter_map(|node| if let Node::Hit(hit) = node { Some(*hit) } else { None });
+        self.shows_all() || own.chain([call.first]).any(|hit| self.focus.essential.contains(&hit.order))
     }
 
     pub(super) fn note_shown(&mut self, hit: &Hit) {
@@ -94,8 +98,7 @@ impl Folding<'_> {
 
     /// Returns true if a helper is shown below its call.
     pub(super) fn is_worth_showing(&self, call: &Group<'_>) -> bool {
-        let is_in_focus = has_any(call, &self.focus.essential) || has_any(call, &self.focus.stubs);
-        if self.shows_all() || call.last_event.is_none() || is_in_focus {
+        if self.shows_all() || call.last_event.is_none() || has_any(call, &self.focus.essential) {
             return true;
         }
         let mut path = Path::new();

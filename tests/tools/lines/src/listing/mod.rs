@@ -1,4 +1,4 @@
-//! Implements `--lines` and `--at`, which list the decisive reaction, and then the origins of its values.
+//! Implements `--lines` and `--at`, which list the decisive reaction, and then the values that it has used.
 //!
 //! | File | Purpose |
 //! |---|---|
@@ -6,20 +6,20 @@
 //! | `handler.rs` | Finds the function that does the work, if the marked line only dispatches |
 //! | `tree.rs` | Groups a turn's hits into calls and iterations |
 //! | `rows.rs`, `folding.rs` | Turn those into rows, and fold what would only repeat or distract |
-//! | `sections.rs` | Fits the rows of a turn or an origin into their room |
-//! | `stubs.rs` | Adds the calls in other turns that ignore their arguments |
-//! | `excerpts.rs` | Adds lines of other turns, if one turn is not enough |
+//! | `sections.rs` | Fits the rows of a turn into their room |
 //! | `text.rs` | Formats them |
+//! | `table.rs` | Formats the values and the other turns that the reader can follow |
+//! | `absences.rs` | States what did not happen |
 //! | `outline.rs` | Gives the same choices and rows to the run page |
 
+mod absences;
 mod decisive;
-mod excerpts;
 mod folding;
 mod handler;
 pub(crate) mod outline;
 pub(crate) mod rows;
 mod sections;
-mod stubs;
+mod table;
 mod text;
 mod tree;
 
@@ -31,30 +31,26 @@ use probed::protocol::Search;
 use self::decisive::{Candidate, Decision};
 use self::rows::{Content, Row};
 use self::sections::Section;
+use self::table::Entry;
 use self::text::{Part, Printer};
 use crate::layout::{counted, next_step, wrapped};
 use crate::notes::Length;
-use crate::origins::slice::Slice;
-use crate::origins::steps::Steps;
-use crate::origins::wanted::{self, Wanted};
-use crate::origins::{self, Origin};
+use crate::origins::links::Links;
+use crate::origins::reads::{Execution, Read};
+use crate::origins::steps::{Spot, Steps};
+use crate::origins::used::Used;
 use crate::probe::Kind;
 use crate::recorded::{Recorded, settle};
 use crate::replay::Replay;
 use crate::source::Sources;
 
-/// Origins are added only while the listing stays within this many lines. See [`Limits`].
-const LINES_WANTED: usize = 33;
 /// The most turns of the decisive reaction that are listed besides the decisive one.
 const OTHER_SHARES_MAX: usize = 2;
-const ORIGINS_MAX: usize = 4;
-const VERBOSE_ORIGINS_MAX: usize = 12;
-/// The most rows of the first origin, and of each other one.
-const ORIGIN_ROWS: [usize; 2] = [4, 2];
-const VERBOSE_ORIGIN_ROWS: usize = 8;
-/// The most lines of a listing with excerpts, if the failure may be explained by any of its turns.
-const UNCERTAIN_LINES_MAX: usize = 70;
-const EXCERPTS_HEADING: &str = "\nSelected lines from other turns of the story (lines in between are omitted):";
+/// The most lines of the decisive reaction with those turns. A turn that does not fit gets a row in a table instead.
+const REACTION_ROWS_MAX: usize = 50;
+/// The most rows for the values that the lines have used, and for the report's other turns.
+const VALUES_MAX: usize = 8;
+const OTHER_TURNS_MAX: usize = 4;
 
 pub(crate) struct Lister<'l, 'r> {
     recorded: &'l Recorded<'r>,
@@ -99,17 +95,15 @@ pub(crate) fn text(request: &Request, sources: &Sources, replays: &mut dyn Repla
     }
 }
 
-/// A turn with what its decisive line depends on.
+/// A turn with its rows.
 struct Examined<'r> {
     part: Part<'r>,
     steps: Steps<'r>,
-    slice: Slice,
-    wanted: Vec<Wanted>,
+    /// The values, conditions and statements that decide.
+    roots: Vec<Spot>,
     /// For each hit, whether the turn is listed for it.
     own_work: Vec<bool>,
     relevance: Relevance,
-    /// True if no line of the turn is known to decide anything.
-    is_inconclusive: bool,
 }
 
 impl Examined<'_> {
@@ -120,75 +114,92 @@ impl Examined<'_> {
         !self.part.section.rows.is_empty()
             && (compares || decisive::changes_of(&self.steps, &self.own_work).next().is_some())
     }
-}
 
-/// How much a listing adds to its decisive turn.
-struct Limits {
-    /// How many origins are listed even if they do not fit.
-    origins_min: usize,
-    /// The most lines that it may have after the origins are added, and after the excerpts are.
-    with_origins: usize,
-    with_excerpts: usize,
+    /// Returns the hits of the rows.
+    fn listed_hits(&self) -> impl DoubleEndedIterator<Item = usize> {
+        let rows = self.part.section.rows.iter().filter(|row| row.place().is_some());
+        rows.flat_map(|row| &row.orders).filter_map(|order| self.steps.position_of(*order))
+    }
+
+    /// Returns a row from which the reader can reach the turn's own work: its last change of the state, or else its end.
+    fn entry(&self) -> Option<Entry> {
+        let change = decisive::changes_of(&self.steps, &self.own_work).next_back();
+        let own = || self.listed_hits().filter(|hit| self.own_work[*hit]).max();
+        let hit = change.or_else(own).or_else(|| self.listed_hits().max())?;
+        let description = Some(format!("`{}` {}", self.part.trace.actor.thread, self.part.cause));
+        let target = Ok(Execution::of(&self.steps, Spot::of(hit)));
+        Some(Entry { subject: String::new(), target, description, remark: None })
+    }
 }
 
 impl<'r> Lister<'_, 'r> {
     fn text(&self) -> Option<String> {
-        let request = self.recorded.request;
+        let Self { recorded, printer, .. } = self;
+        let is_verbose = recorded.request.is_verbose;
+        let (listed, others) = self.turns();
+        let mut text = printer.merged(&Vec::from_iter(listed.iter().map(|turn| &turn.part)));
+        let decisive = listed.first()?;
+
+        let values = self.used(&listed);
+        let values = values.iter().map(|read| Entry::of_value(recorded, read, printer.length));
+        let mut values = Vec::from_iter(values);
+        let omitted_values = values.drain(values.len().min(if is_verbose { usize::MAX } else { VALUES_MAX })..).count();
+        let cited = listed.iter().chain(&others).filter(|turn| turn.relevance >= Relevance::Cited);
+        let on_server = cited.filter(|turn| turn.steps.turn().node == decisive.steps.turn().node);
+        let mut missed = on_server.map(|turn| (turn, absences::missed_changes(recorded, &turn.steps, printer.length)));
+        let (waiting, missed) = missed.find(|(_, entries)| !entries.is_empty()).unwrap_or((decisive, Vec::new()));
+        let turns = others.iter().filter(|turn| is_verbose || turn.decides()).filter_map(Examined::entry);
+        let turns = Vec::from_iter(turns.take(if is_verbose { usize::MAX } else { OTHER_TURNS_MAX }));
+        let unseen =
+            format!("`{}` ran no further line, although these writes followed", waiting.part.trace.actor.thread);
+        let tables = [("These lines used", &values), (&unseen, &missed), ("Other turns behind the report", &turns)];
+        text += "\n";
+        text.extend(tables.map(|(title, entries)| table::text(recorded, title, entries)));
+
+        if matches!(recorded.request.question, Question::Failure(_)) {
+            let section = &decisive.part.section;
+            let marked = section.mark.map(|mark| &section.rows[mark]);
+            // The functions that call the marked one may serve inputs of every kind.
+            let depth = marked.filter(|_| !is_verbose).map_or(0, |row| row.depth);
+            let others = listed[1..].iter().flat_map(|turn| &turn.part.section.rows);
+            let rows = marked.into_iter().chain(section.rows.iter().filter(|row| row.depth >= depth)).chain(others);
+            text.extend(absences::unreached_branches(recorded, rows).map(|fact| wrapped("", "  ", &fact)));
+        }
+        if is_verbose && !others.is_empty() {
+            let parts = Vec::from_iter(others.iter().map(|turn| &turn.part));
+            text += &format!("\nThe lines of those turns:\n{}", printer.merged(&parts));
+        }
+        text += &omissions(&listed, omitted_values, others.len() - turns.len());
+        let first = tables.into_iter().flat_map(|(_, entries)| entries).find_map(|entry| entry.target.as_ref().ok());
+        text.extend(first.map(|target| next_step(recorded.request, target.order)));
+        Some(format!("{}\n", text.trim_end()))
+    }
+
+    /// Returns the turns whose lines are listed, the decisive one first, and then the report's other turns.
+    fn turns(&self) -> (Vec<Examined<'r>>, Vec<Examined<'r>>) {
         let candidates = decisive::candidates(self.recorded, self.choice);
-        let mut turns = self.examined(&candidates);
-        if matches!(request.question, Question::Call(_)) {
-            return self.call_text(turns.map(|it| it.part).collect());
+        let all = candidates.iter().map(|candidate| self.examine(candidate));
+        let mut others = Vec::from_iter(all.filter(|turn| !turn.part.section.rows.is_empty()));
+        if others.is_empty() || matches!(self.recorded.request.question, Question::Call(_)) {
+            return (others, Vec::new());
         }
-        let decisive = turns.next()?;
-        let origins = self.origins(&decisive);
-        let mut text = self.printer.merged(std::slice::from_ref(&decisive.part));
-        let decisive_lines = text.lines().count();
-        let mut reaction = self.rest_of_reaction(&decisive);
-        let is_listed = |turn: Turn| reaction.iter().any(|part| part.trace.turn == turn);
-        let listed = Vec::from_iter(candidates.iter().map(|it| it.trace.turn).filter(|turn| is_listed(*turn)));
-        let turns = turns.filter(|it| !listed.contains(&it.part.trace.turn));
-        if !reaction.is_empty() {
-            reaction.push(self.examined(&candidates).next()?.part);
-            text = self.printer.merged(&reaction);
-        }
-        // The other threads' lines do not take the room of the origins.
-        let other_lines = text.lines().count() - decisive_lines;
-
-        let others = Vec::from_iter(candidates.iter().map(|it| Steps::new(self.recorded.sources, it.trace)));
-        let searched = origins.iter().map(|origin| &origin.steps).chain(&others);
-        let mut stubs = stubs::of(&self.printer, &decisive.part.section, searched);
-        let unexplained = wanted::unexplained(&decisive.steps, &decisive.slice);
-        let unexplained = unexplained.map(|it| wrapped("", "  ", &it)).unwrap_or_default();
-
-        let limits = self.limits(&decisive, &origins);
-        let used = [&text, &unexplained, &self.printer.each(&stubs)].map(|it| it.lines().count()).iter().sum::<usize>()
-            - other_lines;
-        let fitted = self.fitted(&origins, limits.origins_min, limits.with_origins.saturating_sub(used));
-        stubs.retain(|stub| !fitted.iter().any(|origin| origin.section.has_last_line_of(&stub.section)));
-        text += &(self.printer.each(&fitted) + &unexplained + &self.printer.each(&stubs));
-
-        // A turn that only returns has no line to show.
-        let mut omitted =
-            others.iter().filter(|steps| steps.hits.iter().any(|hit| !hit.is_return)).count() - 1 - listed.len();
-        if request.is_verbose && omitted > 0 {
-            let others = Vec::from_iter(turns.map(|it| it.part));
-            text += &format!("\nThe other turns that the report is about:\n{}", self.printer.merged(&others));
-            omitted = 0;
-        } else if limits.with_excerpts > 0 {
-            let room = limits.with_excerpts.saturating_sub(text.lines().count() + EXCERPTS_HEADING.lines().count());
-            let shown = Vec::from_iter(std::iter::once(&decisive.part).chain(&fitted).chain(&stubs));
-            let excerpts = excerpts::of(&self.printer, &shown, turns, room);
-            text.extend(excerpts.first().map(|_| EXCERPTS_HEADING));
-            text += &self.printer.each(&excerpts);
-            omitted -= excerpts.len();
-        }
-        text += &omissions(origins.len() - fitted.len(), omitted, &decisive.part.section.folded_functions);
-        let further = origins.first().map(|origin| origin.steps.hits[origin.targets[0].hit].order);
-        Some(text + &further.map(|order| next_step(request, order)).unwrap_or_default())
+        let decisive = others.remove(0);
+        let mut shares = self.rest_of_reaction(&decisive);
+        others.retain(|other| shares.iter().all(|share| share.steps.turn() != other.steps.turn()));
+        // The reaction is listed up to its mark, unless a later thread has decided against sending a request.
+        let end = decisive.listed_hits().max().map(|last| decisive.steps.hits[last].order);
+        let mut rows = decisive.part.section.rows.len();
+        let is_listed = |share: &mut Examined<'r>| {
+            rows += share.part.section.rows.len();
+            rows <= REACTION_ROWS_MAX && (Some(share.steps.hits[0].order) < end || self.choice.skipped.is_some())
+        };
+        let listed = [decisive].into_iter().chain(shares.extract_if(.., is_listed)).collect();
+        shares.extend(others);
+        (listed, shares)
     }
 
     /// Lists the other threads' shares of the `decisive` turn's reaction, without those that only pass a value on.
-    fn rest_of_reaction(&self, decisive: &Examined<'r>) -> Vec<Part<'r>> {
+    fn rest_of_reaction(&self, decisive: &Examined<'r>) -> Vec<Examined<'r>> {
         let moments = self.choice.reaction.iter().filter(|moment| moment.turn != decisive.steps.turn());
         let moments = moments.filter(|_| decisive.relevance == Relevance::Marked);
         let candidates = moments.filter_map(|moment| Candidate::at(self.recorded, *moment, Relevance::Cited));
@@ -197,57 +208,49 @@ impl<'r> Lister<'_, 'r> {
         // A leader's threads for its peers usually run the same lines.
         let is_new =
             |share: &Examined<'_>| paths.insert(Vec::from_iter(share.part.section.rows.iter().map(Row::place)));
-        shares.filter(is_new).take(OTHER_SHARES_MAX).map(|share| share.part).collect()
+        shares.filter(is_new).take(OTHER_SHARES_MAX).collect()
     }
 
-    fn limits(&self, decisive: &Examined<'_>, origins: &[Origin<'_>]) -> Limits {
-        let near = usize::from(origins.first().is_some_and(Origin::is_near));
-        let usual = Limits { origins_min: near, with_origins: LINES_WANTED, with_excerpts: 0 };
-        if self.choice.is_of_clients {
-            // Only several turns together explain wrong results, so excerpts tell more than distant origins.
-            Limits { with_origins: 0, with_excerpts: UNCERTAIN_LINES_MAX, ..usual }
-        } else if decisive.relevance < Relevance::Marked {
-            Limits { with_excerpts: UNCERTAIN_LINES_MAX, ..usual }
-        } else if decisive.is_inconclusive || origins.is_empty() {
-            // A value is not important merely because the turn's last lines use it.
-            Limits { origins_min: 0, with_excerpts: LINES_WANTED, ..usual }
-        } else {
-            usual
+    /// Returns the values that the `listed` turns take from elsewhere: first those that have decided the mark, then those
+    /// of the other conditions, and then the rest. Values without an exact source come last.
+    fn used(&self, listed: &[Examined<'r>]) -> Vec<Read<'r>> {
+        let extent = |turn: &Examined<'r>| {
+            let order = |hit: usize| turn.steps.hits[hit].order;
+            let own = (0..turn.own_work.len()).filter(|hit| turn.own_work[*hit]);
+            let first = turn.listed_hits().chain(own).min()?;
+            Some((turn.steps.turn(), order(first)..u64::MAX))
+        };
+        let mut used = Used::new(self.recorded, listed.iter().filter_map(extent).collect());
+        let links = |turn| Links { recorded: self.recorded, steps: turn };
+        listed.iter().for_each(|turn| used.add(links(&turn.steps), &turn.roots));
+        for only_conditions in [true, false] {
+            for turn in listed {
+                let is_root = |hit: &usize| match only_conditions {
+                    true => turn.steps.is_condition(*hit),
+                    false => matches!(turn.steps.probe(*hit).kind, Kind::Step { .. }),
+                };
+                used.add(links(&turn.steps), &Vec::from_iter(turn.listed_hits().filter(is_root).map(Spot::of)));
+            }
         }
+        used.values.sort_by_key(|Read { provenance, .. }| (provenance.target.is_none(), provenance.is_inexact));
+        used.values
     }
 
-    /// Lists all turns of a call.
-    fn call_text(&self, parts: Vec<Part<'r>>) -> Option<String> {
-        let first_end = parts.iter().filter_map(|part| part.section.rows.last()?.orders.last().copied()).min()?;
-        let folded = parts.iter().flat_map(|part| &part.section.folded_functions).copied().collect();
-        Some(self.printer.merged(&parts) + &omissions(0, 0, &folded) + &next_step(self.recorded.request, first_end))
-    }
-
-    /// Lists those of the `candidates` that have any rows. The first is the decisive turn.
-    fn examined(&self, candidates: &[Candidate<'r>]) -> impl Iterator<Item = Examined<'r>> {
-        candidates.iter().map(|it| self.examine(it)).filter(|it| !it.part.section.rows.is_empty())
-    }
-
-    /// Returns the origins of the values of the `decisive` turn, the most important first.
-    fn origins(&self, decisive: &Examined<'r>) -> Vec<Origin<'r>> {
-        let most = if self.recorded.request.is_verbose { VERBOSE_ORIGINS_MAX } else { ORIGINS_MAX };
-        let is_stall = decisive.relevance == Relevance::Stalled;
-        origins::of(self.recorded, &decisive.steps, decisive.wanted.clone(), most, is_stall)
-    }
-
-    /// Lists the turn of `candidate`, and finds what its decisive line depends on.
+    /// Lists the turn of `candidate`, and finds what decides in it.
     fn examine(&self, candidate: &Candidate<'r>) -> Examined<'r> {
         let Candidate { trace, relevance, .. } = *candidate;
         let steps = Steps::new(self.recorded.sources, trace);
         let own_work = decisive::own_work(self.recorded, candidate, &steps);
-        let mut decision = Decision::of(self.recorded, candidate, (&steps, &own_work));
-        let slice = Slice::of(self.recorded, &steps, &decision.roots);
-        let wanted = wanted::of(self.recorded, &steps, &slice);
-        if relevance == Relevance::Stalled {
-            decision.mark_condition(&steps, wanted.first().map(|it| it.inflow.root));
-        }
+        let links = Links { recorded: self.recorded, steps: &steps };
+        let mut decision = match relevance {
+            Relevance::Stalled => Decision::of_idle_thread(links, self.choice),
+            _ => Decision::of(self.recorded, candidate, (&steps, &own_work)),
+        };
+        // If something is missing, the lines after the mark may be those that omit it.
+        decision.cut.take_if(|_| self.choice.is_omission || self.choice.missing.is_some());
+        let deciding = links.walk(&decision.roots, |_| true);
         let panic = self.choice.panic.as_ref().filter(|(turn, _)| *turn == trace.turn).map(|(_, stack)| &stack[..]);
-        let mut section = Section::of_turn(candidate, (&steps, &slice), &decision, panic, self.printer.length);
+        let mut section = Section::of_turn(candidate, (&steps, &deciding), &decision, panic, self.printer.length);
 
         if let Some((missing, mark)) = self.choice.missing.as_ref().zip(section.mark)
             && relevance == Relevance::Marked
@@ -269,50 +272,23 @@ impl<'r> Lister<'_, 'r> {
         };
         let event = decision.mark.map(|(hit, _)| steps.hits[hit].event).or(candidate.events.first().copied());
         let cause = self.recorded.cause(trace.turn, event.unwrap_or(steps.hits[0].event));
-        let part = Part { trace, claim: None, cause: format!("{cause}{ending}"), section };
-        Examined { part, steps, slice, wanted, own_work, relevance, is_inconclusive: decision.is_inconclusive }
-    }
-
-    /// Lists as many of the first `origins` as fit into `room`, and uses the rest of it for their context. The `needed`
-    /// ones are listed in any case.
-    fn fitted(&self, origins: &[Origin<'r>], needed: usize, room: usize) -> Vec<Part<'r>> {
-        if self.recorded.request.is_verbose {
-            return origins.iter().map(|origin| self.origin(origin, VERBOSE_ORIGIN_ROWS)).collect();
-        }
-        let fits = |parts: &[Part<'r>]| self.printer.each(parts).lines().count() <= room;
-        let mut parts = Vec::from_iter(origins.iter().map(|origin| self.origin(origin, 1)));
-        while parts.len() > needed && !fits(&parts) {
-            parts.pop();
-        }
-        for position in 0..parts.len() {
-            for rows in 2..=ORIGIN_ROWS[position.min(1)] {
-                let shorter = std::mem::replace(&mut parts[position], self.origin(&origins[position], rows));
-                if !fits(&parts) {
-                    parts[position] = shorter;
-                }
-            }
-        }
-        parts
-    }
-
-    fn origin(&self, origin: &Origin<'r>, most: usize) -> Part<'r> {
-        let Origin { steps, targets, context, remarks, .. } = origin;
-        let mut section = Section::of_spots(steps, targets, context, most, self.printer.length);
-        remarks.iter().for_each(|remark| section.add_remark(remark.clone()));
-        let cause = self.recorded.cause(steps.turn(), steps.hits[targets[0].hit].event).to_owned();
-        Part { trace: steps.trace, claim: Some(origin.sentence()), cause, section }
+        let part = Part { trace, cause: format!("{cause}{ending}"), section };
+        Examined { part, steps, roots: decision.roots, own_work, relevance }
     }
 }
 
-/// Says how many `origins` and `turns` are left out, and whose calls are folded.
-fn omissions(origins: usize, turns: usize, functions: &BTreeSet<&str>) -> String {
+/// Says how many `values` and `turns` are left out, and what is folded in the `listed` turns.
+fn omissions(listed: &[Examined<'_>], values: usize, turns: usize) -> String {
     /// The most folded functions that are named.
     const NAMES_MAX: usize = 4;
+    let sections = listed.iter().map(|turn| &turn.part.section);
+    let functions = BTreeSet::from_iter(sections.clone().flat_map(|section| &section.folded_functions));
     let mut names = Vec::from_iter(functions.iter().take(NAMES_MAX).map(|name| format!("`{name}`")));
     let others = functions.len() - names.len();
     names.extend((others > 0).then(|| format!("and {others} more")));
     let calls = (!names.is_empty()).then(|| format!("calls of {}", names.join(", ")));
-    let counts = [(origins, "origin"), (turns, "related turn")].into_iter().filter(|(count, _)| *count > 0);
+    let later_lines = sections.map(|section| section.later_lines).sum();
+    let counts = [(later_lines, "later line"), (values, "value"), (turns, "turn")].into_iter().filter(|it| it.0 > 0);
     let parts = Vec::from_iter(counts.map(|(count, noun)| counted(count, noun)).chain(calls));
     if parts.is_empty() {
         String::new()

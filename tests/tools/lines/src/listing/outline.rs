@@ -8,7 +8,7 @@ use super::folding::{Focus, Folding, Helpers, Path};
 use super::rows::{Content, Folder, Row};
 use super::sections::nodes_of;
 use super::text::heading;
-use super::{Examined, Lister, decisive};
+use super::{Examined, Lister, VALUES_MAX, table};
 use crate::notes::Length;
 use crate::origins::reads::Execution;
 use crate::origins::steps::Steps;
@@ -36,24 +36,25 @@ impl<'l, 'r> Lister<'l, 'r> {
 
     /// Returns `None` if none of the student's code runs at the events in question.
     pub(crate) fn outline(&self) -> Option<Outline> {
-        let candidates = decisive::candidates(self.recorded, self.choice);
-        let decisive = self.examined(&candidates).next()?;
-        let origins = self.origins(&decisive);
-        let Examined { part, steps, .. } = decisive;
-        let origins = Vec::from_iter(origins.iter().flat_map(|origin| {
-            origin.sentences().map(|(sentence, target)| (sentence, Execution::of(&origin.steps, target)))
-        }));
+        let (mut listed, others) = self.turns();
+        let values = self.used(&listed).into_iter().take(VALUES_MAX).filter_map(|read| {
+            let subject = table::subject(&format!("`{}`", read.label), read.text, Length::Brief);
+            Some((format!("{subject} {}:", read.provenance.predicate), read.provenance.target?))
+        });
+        let origins = Vec::from_iter(values);
+        let cited = Vec::from_iter(listed.iter().chain(&others).map(|turn| turn.steps.turn()));
+        listed.truncate(1);
+        let Examined { part, steps, .. } = listed.pop()?;
 
         let rows = part.section.rows;
         let marked = part.section.mark.map(|mark| &rows[mark]);
         let start = marked.or_else(|| rows.iter().find(|row| row.place().is_some()))?;
         let (file, line) = start.place()?;
-        let cited = candidates.iter().map(|candidate| candidate.trace.turn);
         Some(Outline {
-            start: Execution { turn: steps.turn(), file, line, order: start.orders[0] },
+            start: Execution { turn: steps.turn(), file, line, order: start.orders[0], at: start.at },
             is_marked: marked.is_some(),
-            heading: heading(part.trace, steps.hits[0].at, &part.cause),
-            turns: cited.chain(origins.iter().map(|(_, origin)| origin.turn)).collect(),
+            heading: heading(steps.sources, part.trace, &rows, &part.cause),
+            turns: cited.into_iter().chain(origins.iter().map(|(_, origin)| origin.turn)).collect(),
             origins,
             rows,
         })
@@ -92,8 +93,8 @@ pub(crate) fn all_rows(steps: &Steps<'_>, listed: Option<&[Row]>) -> Vec<(Row, b
     rows
 }
 
-/// Says when and where the turn of `steps` runs, and why.
-pub(crate) fn heading_of(recorded: &Recorded<'_>, steps: &Steps<'_>) -> String {
-    let first = steps.hits[0];
-    heading(steps.trace, first.at, recorded.cause(steps.turn(), first.event))
+/// Says when and where the turn of `steps` runs, and why. `rows` are all of its rows.
+pub(crate) fn heading_of(recorded: &Recorded<'_>, steps: &Steps<'_>, rows: &[(Row, bool)]) -> String {
+    let rows = Vec::from_iter(rows.iter().map(|(row, _)| row.clone()));
+    heading(steps.sources, steps.trace, &rows, recorded.cause(steps.turn(), steps.hits[0].event))
 }

@@ -139,10 +139,12 @@ impl<'f, 's> Folder<'f, 's> {
 
     fn fold_iteration(&mut self, iteration: &Group<'_>, scope: &mut Scope) {
         scope.repeated.entry(iteration.first.probe).or_default();
-        if let Some(Row { content: Content::OtherIterations(count), .. }) = self.rows.last_mut() {
+        let nesting = self.sources.probe(iteration.first.probe).nesting.saturating_sub(scope.outer_blocks);
+        if let Some(Row { content: Content::OtherIterations(count), depth, nesting: own, .. }) = self.rows.last_mut()
+            && (*depth, *own) == (scope.depth, nesting)
+        {
             return *count += 1;
         }
-        let nesting = self.sources.probe(iteration.first.probe).nesting.saturating_sub(scope.outer_blocks);
         self.push(iteration.first, scope.depth, nesting, Content::OtherIterations(1));
     }
 
@@ -264,7 +266,7 @@ impl<'f, 's> Folder<'f, 's> {
             }
             // A thread or a handler often begins with a closure that only calls a method.
             Kind::Closure { is_one_line: true, .. }
-                if is_at_top && !self.folding.shows_all() && call.calls().count() == 1 =>
+                if is_at_top && !self.folding.needs_own_lines(call) && call.calls().count() == 1 =>
             {
                 call.calls().for_each(|callee| self.add_call(callee, scope));
             }

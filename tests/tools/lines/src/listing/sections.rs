@@ -1,4 +1,4 @@
-//! Builds the rows of a whole turn, and those of an origin.
+//! Builds the rows of a turn, and fits them into their room.
 
 use std::collections::BTreeSet;
 
@@ -7,10 +7,8 @@ use plumbing::listing_request::Relevance;
 use super::decisive::{Candidate, Decision};
 use super::folding::{Focus, Folding, Helpers, Path};
 use super::rows::{Content, Folder, Row};
-use super::stubs;
 use super::tree::{self, Node};
 use crate::notes::Length;
-use crate::origins::slice::Slice;
 use crate::origins::steps::{Spot, Steps};
 use crate::probe::Kind;
 use crate::source::{Sources, file_number};
@@ -18,10 +16,8 @@ use crate::source::{Sources, file_number};
 /// A turn with more rows than these folds the helpers that change nothing, and then those that decide nothing.
 const FOLDING: [(usize, Helpers); 2] = [(18, Helpers::Changing), (23, Helpers::Deciding)];
 /// The most rows of one turn. A longer turn loses the rows that are furthest from its mark.
-const ROWS_MAX: usize = 60;
+const ROWS_MAX: usize = 40;
 const VERBOSE_ROWS_MAX: usize = 1000;
-/// The greatest distance of a hit that keeps its helper from being folded.
-const DECIDING_DISTANCE: u32 = 40;
 
 /// The rows of a turn, or some of them.
 pub(crate) struct Section<'r> {
@@ -29,32 +25,32 @@ pub(crate) struct Section<'r> {
     /// The position of the row that gets the mark.
     pub(crate) mark: Option<usize>,
     pub(crate) folded_functions: BTreeSet<&'r str>,
+    /// The number of lines after the mark that are left out.
+    pub(crate) later_lines: usize,
 }
 
 impl<'r> Section<'r> {
-    /// Lists the turn of `candidate`. A `panic` has the lines of its stack.
+    /// Lists the turn of `candidate`, whose decision depends on the `deciding` hits. A `panic` has the lines of its stack.
     pub(super) fn of_turn(
         candidate: &Candidate<'_>,
-        (steps, slice): (&Steps<'r>, &Slice),
+        (steps, deciding): (&Steps<'r>, &[Spot]),
         decision: &Decision,
         panic: Option<&[String]>,
         length: Length,
     ) -> Self {
         let order_of = |hit: usize| steps.hits[hit].order;
-        let near = slice.spots.iter().filter(|(_, distance)| **distance <= DECIDING_DISTANCE);
         let essential = decision.mark.iter().map(|(hit, _)| hit).chain(&decision.iterations).copied();
         let focus = Focus {
             events: candidate.events.clone(),
             share: candidate.share.clone(),
             essential: essential.map(order_of).collect(),
-            stubs: stubs::first_lines(steps).map(order_of).collect(),
-            deciding: near.map(|(spot, _)| order_of(spot.hit)).collect(),
+            deciding: deciding.iter().map(|spot| order_of(spot.hit)).collect(),
         };
         let nodes = nodes_of(steps, decision.end);
         let fold = |helpers| {
             let folding = Folding { sources: steps.sources, focus: &focus, helpers, shown: Path::new() };
             let Folder { rows, folded_functions, .. } = Folder::fold(steps.sources, folding, length, &nodes);
-            let mut section = Self { rows, mark: None, folded_functions };
+            let mut section = Self { rows, mark: None, folded_functions, later_lines: 0 };
             if let Some(stack) = panic {
                 section.drop_unreached(steps, stack);
             }
@@ -73,6 +69,10 @@ impl<'r> Section<'r> {
                 .rows
                 .retain(|row| helpers == Helpers::All || candidate.relevance < Relevance::Marked || is_kept(row));
             section.mark = section.rows.iter().position(is_marked);
+            if let Some((cut, mark)) = decision.cut.zip(section.mark).filter(|_| helpers != Helpers::All) {
+                let later = section.rows.extract_if(mark + 1.., |row| row.orders[0] >= cut);
+                section.later_lines = later.filter(|row| row.place().is_some()).count();
+            }
             section
         };
 
@@ -87,33 +87,9 @@ impl<'r> Section<'r> {
         section
     }
 
-    /// Lists the `targets` of a turn, and the first rows of their `context` until there are `most`. No line appears twice.
-    pub(super) fn of_spots(steps: &Steps<'r>, targets: &[Spot], context: &[Spot], most: usize, length: Length) -> Self {
-        let focus = Focus::default();
-        let folding = Folding { sources: steps.sources, focus: &focus, helpers: Helpers::All, shown: Path::new() };
-        let all = Folder::fold(steps.sources, folding, length, &nodes_of(steps, None)).rows;
-        let row_of = |spot: &Spot| all.iter().position(|row| has(row, steps.hits[spot.hit].order, steps.line(*spot)));
-        let mut chosen = BTreeSet::from_iter(targets.iter().filter_map(row_of));
-        // A long loop has many spots on each of its lines.
-        let mut lines = BTreeSet::new();
-        let is_new = |spot: &&Spot| lines.insert((steps.hits[spot.hit].probe, steps.line(**spot)));
-        for row in context.iter().filter(is_new).filter_map(row_of) {
-            let is_known = chosen.iter().any(|known| all[*known].place() == all[row].place());
-            if chosen.len() < most && !is_known && !matches!(all[row].content, Content::Code { is_routine: true, .. }) {
-                chosen.insert(row);
-            }
-        }
-        let rows = chosen.into_iter().map(|row| Row { depth: 0, nesting: 0, ..all[row].clone() });
-        Self { rows: rows.collect(), mark: None, folded_functions: BTreeSet::new() }
-    }
-
     /// Returns true if a row shows `place`.
     pub(super) fn shows(&self, sources: &Sources, place: &str) -> bool {
         sources.locate(place).is_some_and(|place| self.rows.iter().any(|row| row.place() == Some(place)))
-    }
-
-    pub(super) fn has_last_line_of(&self, other: &Self) -> bool {
-        other.rows.last().is_some_and(|last| self.rows.iter().any(|row| row.place() == last.place()))
     }
 
     /// Adds a row with `content` after the others.

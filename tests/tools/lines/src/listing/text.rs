@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use probed::debug_text::cut;
-use probed::protocol::Trace;
+use probed::protocol::{Hit, Trace};
 
 use super::rows::{Content, Row};
 use super::sections::Section;
 use crate::layout::{WIDTH, fits, seconds, with_notes, wrapped};
 use crate::notes::{Length, Notes};
 use crate::recorded::Recorded;
+use crate::source::Sources;
 
 /// A turn gets a new heading if it is held up for this long, as by a lock or a stall.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -20,8 +21,6 @@ const BLOCKS_MAX: usize = 6;
 /// A section with what is said about it.
 pub(super) struct Part<'r> {
     pub(super) trace: &'r Trace,
-    /// The sentence before the heading.
-    pub(super) claim: Option<String>,
     /// Why the turn runs.
     pub(super) cause: String,
     pub(super) section: Section<'r>,
@@ -34,7 +33,7 @@ pub(super) struct Printer<'p, 'r> {
 
 impl Printer<'_, '_> {
     /// Formats the rows of `parts` in the order in which they ran. A turn that another interrupts gets a second heading.
-    pub(super) fn merged(&self, parts: &[Part<'_>]) -> String {
+    pub(super) fn merged(&self, parts: &[&Part<'_>]) -> String {
         let mut rows = Vec::new();
         for (number, part) in parts.iter().enumerate() {
             let mut order = 0;
@@ -49,23 +48,17 @@ impl Printer<'_, '_> {
         let mut text = String::new();
         let mut previous: Option<(usize, Duration)> = None;
         for (_, number, position, row) in rows {
-            let Part { trace, claim, cause, section } = &parts[number];
+            let Part { trace, cause, section } = parts[number];
             let is_held_up = |at| row.at >= at + PAUSE_MIN && trace.turn.copy == 0;
             if previous.is_none_or(|(other, at)| other != number || is_held_up(at)) {
-                text.extend(claim.iter().filter(|_| position == 0).map(|claim| wrapped("", "", claim)));
-                text += &wrapped("", "    ", &heading(trace, row.at, if position == 0 { cause } else { "continues" }));
+                let cause = if position == 0 { cause } else { "continues" };
+                text += &wrapped("", "    ", &heading(self.recorded.sources, trace, &section.rows[position..], cause));
             }
             previous = Some((number, row.at));
             let sign = if section.mark == Some(position) { '>' } else { ' ' };
             text += &self.row(&format!("{sign} {:place_width$}  ", self.place(row)), row, sign == '>');
         }
         text
-    }
-
-    /// Formats `parts` one after another, below an empty line.
-    pub(super) fn each(&self, parts: &[Part<'_>]) -> String {
-        let texts = parts.iter().map(|part| self.merged(std::slice::from_ref(part)));
-        parts.first().map(|_| "\n".to_owned()).into_iter().chain(texts).collect()
     }
 
     fn place(&self, row: &Row) -> String {
@@ -97,14 +90,18 @@ impl Printer<'_, '_> {
     }
 }
 
-/// Says when and where a turn runs, and for which `cause`.
-pub(crate) fn heading(trace: &Trace, at: Duration, cause: &str) -> String {
+/// Says when and where some `rows` of a turn run, and for which `cause`. If they read a clock that differs from the run's,
+/// it also says what that clock shows.
+pub(crate) fn heading(sources: &Sources, trace: &Trace, rows: &[Row], cause: &str) -> String {
     let node = trace.actor.node.as_deref().unwrap_or("test");
-    let own_time = Duration::from_micros((at.as_micros() as i64 + trace.clock_ahead_us).max(0) as u64);
+    let first = rows.first().and_then(|row| trace.hits.iter().find(|hit| hit.order == row.orders[0]));
+    let Hit { at, own_time, .. } = *first.unwrap_or(&trace.hits.first[0]);
+    let mut lines = rows.iter().filter_map(Row::place).filter_map(|(file, line)| sources.0[file].line(line));
+    let reads_clock = lines.any(|line| line.contains("now()") || line.contains("elapsed()"));
     let subject = match trace.turn.copy {
         // The times of a copy are those of its own simulation.
         1.. => format!("A copy of {node}"),
-        0 if trace.clock_ahead_us.abs() < 1000 => format!("{} {node}", seconds(at)),
+        0 if !reads_clock || own_time.abs_diff(at) < Duration::from_millis(1) => format!("{} {node}", seconds(at)),
         0 => format!("{} {node} (its own clock shows {}s)", seconds(at), seconds(own_time)),
     };
     format!("{subject}: thread `{}` {cause}", trace.actor.thread)

@@ -1,5 +1,6 @@
 //! Arranges the hits of a turn so that the inputs of any of them can be found.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use plumbing::listing_request::Turn;
@@ -79,16 +80,6 @@ impl<'r> Steps<'r> {
 
     pub(crate) fn probe(&self, hit: usize) -> &'r Probe {
         self.sources.probe(self.hits[hit].probe)
-    }
-
-    /// Returns the probe that enters the named function around `hit`.
-    pub(crate) fn function_of(&self, hit: usize) -> &'r Probe {
-        &self.sources.file_of(self.hits[hit].probe).probes[self.probe(hit).function]
-    }
-
-    /// Returns the position of the file and the line of `hit`.
-    pub(crate) fn place(&self, hit: usize) -> (usize, usize) {
-        (file_number(self.hits[hit].probe), self.probe(hit).line)
     }
 
     /// Returns the folder of the crate that `hit` is in.
@@ -196,21 +187,13 @@ impl<'r> Steps<'r> {
         matches!(self.calls[self.call_of[hit]], Call { entry: Some(_), caller: None })
     }
 
-    /// Returns true if no traced function has called that of `hit`.
-    pub(crate) fn is_near_top(&self, hit: usize) -> bool {
-        let mut callers = std::iter::successors(self.calls[self.call_of[hit]].caller, |call| self.calls[*call].caller);
-        callers.all(|call| {
-            self.calls[call].entry.is_some_and(|entry| matches!(self.probe(entry).kind, Kind::Closure { .. }))
-        })
-    }
-
     /// Returns a number for the call of `hit`. A call has a greater one than its callers in the same part of the trace.
     pub(crate) fn call_of(&self, hit: usize) -> usize {
         self.call_of[hit]
     }
 
     /// Returns the statements around that of `hit`, such as a `match`, whose beginnings have led to it.
-    pub(crate) fn outer_statements(&self, hit: usize) -> impl Iterator<Item = usize> {
+    fn outer_statements(&self, hit: usize) -> impl Iterator<Item = usize> {
         let mut inner = self.probe(self.statement_of(hit).unwrap_or(hit)).code.clone();
         self.earlier_in_call(hit).filter(move |earlier| {
             let Probe { kind, code, .. } = self.probe(*earlier);
@@ -222,23 +205,17 @@ impl<'r> Steps<'r> {
         })
     }
 
-    /// Returns the conditions before `hit` in its call and in the callers, the latest first. Each has true if it belongs
-    /// to a statement that is still running.
-    pub(crate) fn conditions_before(&self, mut hit: usize) -> Vec<(usize, bool)> {
-        let mut conditions = Vec::new();
+    /// Returns the statements around `hit` and the conditions before it, in its call and in the callers.
+    pub(crate) fn leading_to(&self, mut hit: usize) -> Vec<usize> {
+        let mut hits = Vec::new();
         loop {
-            let position = self.probe(hit).code.start;
-            let encloses = |it| self.statement_of(it).is_some_and(|step| self.probe(step).code.contains(&position));
-            let mut known = Vec::new();
-            for earlier in self.earlier_in_call(hit).skip(1).filter(|earlier| self.is_condition(*earlier)) {
-                if !known.contains(&self.hits[earlier].probe) {
-                    known.push(self.hits[earlier].probe);
-                    conditions.push((earlier, encloses(earlier)));
-                }
-            }
+            hits.extend(self.outer_statements(hit));
+            let mut known = BTreeSet::new();
+            let conditions = self.earlier_in_call(hit).skip(1).filter(|earlier| self.is_condition(*earlier));
+            hits.extend(conditions.filter(|earlier| known.insert(self.hits[*earlier].probe)));
             match self.calling_statement(hit) {
                 Some((statement, _)) => hit = statement,
-                None => return conditions,
+                None => return hits,
             }
         }
     }
@@ -252,6 +229,7 @@ impl<'r> Steps<'r> {
         let text = &self.sources.0[file].text[code.clone()];
         let mut computation = Computation { start, reads: Vec::new(), results: Vec::new(), conditions: Vec::new() };
         let mut known = Vec::new();
+        let mut methods = Vec::new();
         for hit in (first..end).rev() {
             let Hit { probe, .. } = self.hits[hit];
             let Call { entry, caller } = self.calls[self.call_of[hit]];
@@ -260,6 +238,7 @@ impl<'r> Steps<'r> {
                 (Some(Kind::Function { name, .. }), role) => {
                     let is_direct = caller.is_some_and(|caller| self.is_in_function_of(caller, own));
                     if is_direct && text.contains(name.as_str()) && self.crate_of(hit) == self.crate_of(own) {
+                        methods.push(name);
                         computation.results.extend((role == Some(Role::Result)).then_some(hit));
                         computation.conditions.extend(self.is_condition(hit).then_some(hit));
                     }
@@ -278,6 +257,16 @@ impl<'r> Steps<'r> {
                 _ => {}
             }
         }
+        // A traced method reads the parts of its receiver that it needs.
+        let source = &self.sources.0[file].text;
+        let is_receiver = |read: &Range<usize>| {
+            let called = source[read.end..].trim_start().strip_prefix('.').and_then(|rest| rest.split_once('('));
+            called.is_some_and(|(method, _)| methods.iter().any(|name| *name == method))
+        };
+        let is_struct = |spot: Spot| self.text(spot).is_some_and(|text| text.contains(" { "));
+        computation
+            .reads
+            .retain(|it| !is_struct(*it) || !self.named(*it).is_some_and(|it| it.codes.iter().all(is_receiver)));
         computation
     }
 

@@ -70,13 +70,16 @@ pub(crate) fn code(
     })
 }
 
-/// Asks for the writers of the cited turns, and returns all turns that the replay has kept.
+/// Returns the turns that the replay has kept, and those that have written the values of the cited turns.
 fn cited_turns_and_writers(lister: &Lister<'_, '_>) -> BTreeSet<Turn> {
     let recorded = lister.recorded();
     let mut explainer = Explainer::new(recorded);
+    let mut turns = BTreeSet::from_iter(recorded.recording.traces.iter().map(|trace| trace.turn));
     let cited = lister.outline().map(|outline| outline.turns).unwrap_or_default();
     for trace in cited.into_iter().filter_map(|turn| recorded.trace(turn)) {
-        explainer.reads(&Steps::new(recorded.sources, trace));
+        let reads = explainer.reads(&Steps::new(recorded.sources, trace));
+        let targets = reads.iter().flat_map(|(_, read)| [read.provenance.target, read.rewrite]).flatten();
+        turns.extend(targets.map(|target| target.turn));
     }
-    recorded.recording.traces.iter().map(|trace| trace.turn).collect()
+    turns
 }

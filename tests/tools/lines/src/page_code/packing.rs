@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
+use std::time::Duration;
 
 use plumbing::listing_request::{Moment, Turn};
 use serde_json::{Value, json};
@@ -11,12 +12,15 @@ use crate::layout::seconds;
 use crate::listing::outline::{Outline, all_rows, heading_of};
 use crate::listing::rows::{Content, Row};
 use crate::notes::Length;
-use crate::origins::reads::{ELSEWHERE, Execution, Explainer, Read};
+use crate::origins::reads::{Execution, Explainer, Read};
 use crate::origins::steps::{Spot, Steps};
 use crate::recorded::Recorded;
+use crate::source::Sources;
 
 /// The most values of one row. A closure on its line may be called many times.
 const READS_MAX: usize = 12;
+/// The most characters of a value.
+const VALUE_CHARS_MAX: usize = 80;
 
 /// The numbers of each turn's events.
 type Events = BTreeMap<Turn, Vec<u64>>;
@@ -66,7 +70,7 @@ pub(super) fn pack(
         let decisive = outline.filter(|outline| outline.start.turn == turn);
         let own_events = events.get(&turn).into_iter().flatten();
         json!({
-            "heading": decisive.map_or_else(|| heading_of(recorded, steps), |outline| outline.heading.clone()),
+            "heading": decisive.map_or_else(|| heading_of(recorded, steps, &listed.rows), |outline| outline.heading.clone()),
             "node": turn.node,
             "first": [steps.hits[0].order, steps.hits[0].at.as_micros() as u64, steps.hits[0].event],
             "is_copy": turn.copy != 0,
@@ -140,7 +144,9 @@ impl Packer {
             let turn = listed.steps.turn();
             for (number, (row, _)) in (listed.first_row..).zip(&listed.rows) {
                 let Some((file, line)) = row.place() else { continue };
-                rows.extend(row.orders.iter().map(|&order| (Execution { turn, file, line, order }, number)));
+                rows.extend(
+                    row.orders.iter().map(|&order| (Execution { turn, file, line, order, at: Duration::ZERO }, number)),
+                );
             }
         }
         let line_ends = recorded.sources.0.iter().map(|file| file.text.match_indices('\n').map(|it| it.0).collect());
@@ -149,7 +155,10 @@ impl Packer {
 
     /// Returns the row of `execution`. Some hits, as in a closure of one line, belong to the latest row of their line.
     fn row_of(&self, execution: Execution) -> Option<usize> {
-        self.rows.range(Execution { order: 0, ..execution }..=execution).next_back().map(|(_, row)| *row)
+        self.rows
+            .range(Execution { order: 0, at: Duration::ZERO, ..execution }..=execution)
+            .next_back()
+            .map(|(_, row)| *row)
     }
 
     /// Returns the row that is running at `event`.
@@ -194,8 +203,8 @@ impl Packer {
         Some(self.row_of(Execution { line, ..probe }).map_or(first, |row| row.max(first)))
     }
 
-    fn pack_rows(&mut self, listed: &Listed<'_>, reads: Vec<(Spot, Read)>) -> Vec<usize> {
-        let mut by_row = BTreeMap::<usize, Vec<Read>>::new();
+    fn pack_rows(&mut self, listed: &Listed<'_>, reads: Vec<(Spot, Read<'_>)>) -> Vec<usize> {
+        let mut by_row = BTreeMap::<usize, Vec<Read<'_>>>::new();
         for (spot, read) in reads {
             let Some(row) = self.row_naming(&listed.steps, spot) else { continue };
             let known = by_row.entry(row).or_default();
@@ -217,7 +226,9 @@ impl Packer {
             let (file, line) = row.place().unwrap_or_default();
             let order = row.orders[0];
             let event = listed.steps.position_of(order).map_or(0, |hit| hits[hit].event);
-            let reads = Vec::from_iter(reads.into_iter().map(|read| self.pack_read(read, listed.first_row..number)));
+            let reads = Vec::from_iter(
+                reads.into_iter().map(|read| self.pack_read(listed.steps.sources, read, listed.first_row..number)),
+            );
             let shape = json!([
                 file,
                 line,
@@ -237,13 +248,17 @@ impl Packer {
     }
 
     /// The `earlier` rows of the same turn are counted backward from the reader, so that equal turns have equal rows.
-    fn pack_read(&mut self, read: Read, earlier: Range<usize>) -> Value {
+    fn pack_read(&mut self, sources: &Sources, read: Read<'_>, earlier: Range<usize>) -> Value {
         let link = |row: usize| if earlier.contains(&row) { row as i64 - earlier.end as i64 } else { row as i64 };
-        let Read { label, text, provenance, rewrite } = read;
+        let rewrite = read.rewriting(sources).zip(read.rewrite);
+        let Read { label, text, provenance, .. } = read;
+        let text = Length::Brief.value(text, VALUE_CHARS_MAX);
         let target = provenance.target.and_then(|target| self.row_of(target));
-        let is_lost = provenance.target.is_some() && target.is_none();
-        let predicate = if is_lost { ELSEWHERE } else { &provenance.predicate };
-        let mut packed = Vec::from([&*label, &text, predicate].map(|text| Value::from(self.texts.number_of(text))));
+        let omitted = provenance.target.filter(|_| target.is_none()).map(|lost| {
+            format!("comes from {} at {}, in a turn that this page omits", lost.place(sources), seconds(lost.at))
+        });
+        let predicate = omitted.unwrap_or(provenance.predicate);
+        let mut packed = Vec::from([label, &text, &predicate].map(|text| Value::from(self.texts.number_of(text))));
         packed.push(target.map(link).into());
         if let Some((sentence, row)) = rewrite.and_then(|(sentence, write)| Some((sentence, self.row_of(write)?))) {
             packed.extend([self.texts.number_of(sentence).into(), link(row).into()]);

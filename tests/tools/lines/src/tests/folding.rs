@@ -2,7 +2,7 @@
 
 use plumbing::listing_request::{Choice, Question, Relevance};
 
-use super::program::{Answer, SAMPLE};
+use super::program::SAMPLE;
 
 #[test]
 fn a_turn_shows_its_changes_and_callees_but_not_its_locks() {
@@ -31,27 +31,19 @@ fn the_iteration_that_sends_is_not_folded() {
 }
 
 #[test]
-fn a_function_that_should_have_an_effect_but_only_returns_is_not_folded() {
-    let listing = SAMPLE.run("stub").at("guard.term = 60");
-    listing.has(&["guard.save()", "| Ok(())", "guard.compact()", "does nothing", "Folded", "`advance`"]);
-}
-
-/// Lists a failure of the sample called `name` whose report marks one line, and is related to the turn of another.
-fn failure(name: &str, marked: &str, related: &str) -> Answer {
-    let mut run = SAMPLE.run(name);
-    let turns = vec![run.turn_of(marked, Relevance::Marked), run.turn_of(related, Relevance::Related)];
-    run.ask(Question::Failure(Choice { turns, mark: Some(SAMPLE.place(marked)), ..Choice::default() }))
+fn a_listing_ends_at_its_mark() {
+    let listing = SAMPLE.run("helpers").at("guard.term = 60").marks("guard.term = 60");
+    listing.has(&["Folded", "later lines"]).lacks("sorted");
 }
 
 #[test]
-fn a_call_that_ignores_its_arguments_is_listed_although_no_value_leads_to_it() {
-    let claim = "`quorum` returns without using `self` or `members`:";
-    failure("stubs", "term + 11", "quorum(3)").has(&["thread `voter`", claim, "thread `counter`", "quorum(3)", " 1 "]);
-}
-
-#[test]
-fn a_call_that_computes_its_result_or_uses_an_argument_in_a_macro_is_not_taken_for_a_stub() {
-    failure("finished", "term + 12", "state.patience()").lacks("returns without using");
+fn a_related_turn_is_a_row_that_can_be_followed() {
+    let mut run = SAMPLE.run("fields");
+    let marked = "state.log.len(), state.next.len()";
+    let turns = vec![run.turn_of(marked, Relevance::Marked), run.turn_of("push(7)", Relevance::Related)];
+    let listing = run.ask(Question::Failure(Choice { turns, mark: Some(SAMPLE.place(marked)), ..Choice::default() }));
+    let other = listing.has(&["Other turns behind the report:", "`appender` starts"]).row("", "push(7)");
+    run.ask(other).marks("push(7)");
 }
 
 #[test]
@@ -61,5 +53,5 @@ fn the_line_that_defines_a_closure_is_shown_only_if_the_closure_runs() {
 
 #[test]
 fn a_helper_that_has_chosen_the_arm_of_the_marked_line_is_not_folded() {
-    SAMPLE.run("stub").at("guard.term = 60").has(&["match guard.lag()", "- self.term", "returns 59"]);
+    SAMPLE.run("helpers").at("guard.term = 60").has(&["match guard.lag()", "- self.term", "returns 59"]);
 }

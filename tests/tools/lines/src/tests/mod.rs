@@ -1,8 +1,10 @@
 //! Tests the probes, the listener and the listings together, on small programs that `rustc` compiles directly.
 
+mod absences;
 mod folding;
 mod generated;
 mod origins;
 mod page;
 mod program;
+mod replays;
 mod truth;

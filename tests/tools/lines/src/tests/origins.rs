@@ -7,70 +7,75 @@ use super::program::SAMPLE;
 #[test]
 fn a_field_is_followed_to_an_assignment_a_literal_and_a_method() {
     let listing = SAMPLE.run("fields").at("state.log.len(), state.next.len()");
-    listing
-        .has(&[
-            "`state.term` = 2 was set here",
-            "0.001 test: thread `voter`",
-            "term: 1 -> 2",
-            "the same value to `state.term` at 0.002",
-        ])
-        .has(&["`state.commit` = 0 was set here", "thread `main`", "commit: 0,"])
-        .has(&["`state.log` = [7] was set here", "thread `appender`", "log: [] -> [7]"])
-        .has(&["`state.next` = {1: 4} was set here", "thread `lender`"])
-        .lacks("idler");
+    listing.row("state.term = 2", "state.term += 1");
+    listing.row("state.commit = 0", "commit: 0,");
+    listing.row("state.log = [7]", "push(7)");
+    listing.row("state.next = {1: 4}", "get_mut(&1)");
+    listing.has(&["state.term = 2", "last wrote the same value at 0.002"]).lacks("idler");
 }
 
 #[test]
-fn a_long_value_is_compared_as_a_whole() {
-    SAMPLE
-        .run("long")
-        .at("state.log.len() + 4")
-        .has(&["was set here", "thread `grower`", "999 more, 1]"])
-        .lacks("idler");
+fn a_long_value_is_compared_as_a_whole_or_else_its_writer_is_called_uncertain() {
+    let mut run = SAMPLE.run("long");
+    let listing = run.at("state.log.len() + 4").has(&["may have last changed here"]).lacks("idler");
+    let grower = listing.row("state.log = [100000, .. 999 more, 1]", "grower");
+    run.ask(grower).lacks("may have").row("state.log = [100000, .. 998 more, 100000]", "filler");
 }
 
 #[test]
 fn an_element_has_its_own_writer_until_its_collection_moves_it() {
     let mut run = SAMPLE.run("elements");
-    run.at("matched + 1").has(&["`state.peers[0].matched` = 5 was set here", "thread `first`"]).lacks("`second`");
-    run.at("matched + 2").has(&["= 5 has no known writer", "thread `swapper`"]).lacks("`first`");
+    run.at("matched + 1").lacks("collection").row("state.peers[0].matched = 5", r#""first""#);
+    run.at("matched + 2").has(&["last changed as a whole"]).row("state.peers[0].matched = 5", "swapper");
 }
 
 #[test]
 fn a_value_that_untraced_code_has_changed_has_no_writer() {
-    SAMPLE.run("untraced").at("state.term + 3").has(&["`state.term` = 30", "no known writer"]).lacks("`voter`");
+    SAMPLE.run("untraced").at("state.term + 3").has(&["state.term = 30 has no known writer, because"]).lacks("voter");
 }
 
 #[test]
 fn a_variable_is_followed_across_a_wait() {
-    SAMPLE.run("wait").at("copy + 5").has(&["`copy` = 100 was set here", "let copy = shared.lock().term * 100;"]);
+    SAMPLE.run("wait").at("copy + 5").row("copy = 100", "let copy = shared.lock().term * 100;");
 }
 
 #[test]
 fn a_reply_is_followed_to_its_handler_and_from_there_to_the_request() {
     let mut run = SAMPLE.run("message");
-    let listing = run.at("reply.0 + 6");
-    let listing =
-        listing.has(&["`reply.0` = 8 comes from the reply to call 1", "handles call 1", "let term = asked - 1;"]);
-    run.further(&listing).has(&["`asked` = 9 comes from the request of call 1", "thread `asker`", "end.call("]);
+    let handler = run.at("reply.0 + 6").row("reply.0 = 8", "    (term, granted)");
+    run.ask(handler).has(&["handles call 1", "let term = asked - 1;"]).row("asked = 9", r#"end.call("Vote""#);
 }
 
 #[test]
 fn a_reply_is_followed_to_a_handler_that_waits_in_its_last_statement() {
-    SAMPLE.run("waiting").at("result + 10").has(&["`result` = 70 comes from the reply to call 1", "unwrap_or(70)"]);
+    SAMPLE.run("waiting").at("result + 10").row("result = 70", "unwrap_or(70)");
 }
 
 #[test]
 fn a_channel_value_is_followed_to_the_turn_that_has_sent_it() {
-    let listing = SAMPLE.run("channel").at("keep(own.is_stale)");
-    listing
-        .has(&["`own.is_stale` = true comes from a message", "thread `late`", "is_stale: call == 2"])
-        .lacks("`early`");
+    let mut run = SAMPLE.run("channel");
+    let sender = run.at("keep(own.is_stale)").row("own.is_stale = true", "is_stale: call == 2");
+    run.ask(sender).has(&["thread `late`"]);
+}
+
+#[test]
+fn a_value_is_followed_through_a_channel_a_closure_and_a_spawn_and_so_is_the_other_operand() {
+    let listing = SAMPLE.run("relay").at("matched.max(upto)");
+    listing.row("upto = 19", "let upto = 10 + 9;");
+    listing.row("state.peers[1].matched = 4", "matched = 4");
 }
 
 #[test]
 fn a_restored_value_is_followed_to_its_save() {
-    SAMPLE.run("restart").at("saved[0] + 7").has(&["comes from the disk", "thread `saver`", "save(vec![vote + 1]"]);
+    let listing = SAMPLE.run("restart").at("saved[0] + 7");
+    listing.row("saved[0] = 4", "save(vec![vote + 1]");
+    listing.lacks("\n  saved = ");
+}
+
+#[test]
+fn the_values_that_decide_come_first_and_the_rest_are_counted() {
+    let listing = SAMPLE.run("many").at("keep(wide.a + 13)");
+    listing.has(&["These lines used: wide.a = 1", "wide.b = 2", "wide.j = 10", "; 2 values"]).lacks("\n  wide.c");
 }
 
 #[test]

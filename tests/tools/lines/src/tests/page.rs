@@ -89,7 +89,7 @@ fn whole(name: &str) -> Code {
 fn a_value_links_to_its_writer_and_to_a_later_write_of_the_same_value() {
     let code = whole("fields");
     let reader = code.last_with("keep((state.term, state.commit");
-    reader.follow("state.term", "2 was set here", "`voter`", "state.term += 1");
+    reader.follow("state.term", "2 first got this value here", "`voter`", "state.term += 1");
     reader.follow("state.commit", "0 was set here", "`main`", "commit: 0,");
     reader.follow("state.log", "[7] was set here", "`appender`", "push(7)");
     let rewrites = list(&reader.cells[10]).iter().filter_map(|read| reader.linked(&read[5]));
@@ -99,13 +99,15 @@ fn a_value_links_to_its_writer_and_to_a_later_write_of_the_same_value() {
 
 #[test]
 fn a_value_without_a_known_writer_has_no_link() {
-    for (run, line, label, sentence) in [
-        ("untraced", "state.term + 3", "state.term", "30 has no known writer"),
-        ("elements", "matched + 2", "state.peers[0].matched", "5 has no known writer"),
-    ] {
-        let code = whole(run);
-        assert!(matches!(code.last_with(line).value(label), (shown, None) if shown == sentence), "{run}");
-    }
+    let code = whole("untraced");
+    let (sentence, target) = code.last_with("state.term + 3").value("state.term");
+    assert!(sentence.starts_with("30 has no known writer, because") && target.is_none(), "{sentence}");
+}
+
+#[test]
+fn an_element_links_to_the_last_change_of_its_whole_collection() {
+    let sentence = "5 is in a collection that last changed as a whole here";
+    whole("elements").last_with("matched + 2").follow("state.peers[0].matched", sentence, "`swapper`", "swap");
 }
 
 #[test]

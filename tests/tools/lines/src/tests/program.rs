@@ -58,7 +58,7 @@ impl Program {
     pub(super) fn run(&self, name: &str) -> Run<'_> {
         let output = Command::new(&self.executable).arg(name).output().unwrap();
         let mut run = self.run_without_record(name);
-        run.request.inputs = serde_json::from_slice(&output.stdout).unwrap();
+        (run.request.inputs, run.request.run.checkpoints) = serde_json::from_slice(&output.stdout).unwrap();
         run
     }
 
@@ -159,7 +159,7 @@ impl Answer {
     /// Returns the number in the command with which the text ends.
     #[track_caller]
     fn position(&self) -> u64 {
-        self.0.trim_end().rsplit_once("One step further back: why --at ").unwrap().1.parse().unwrap()
+        self.0.trim_end().rsplit_once("To follow one of them: why --at ").unwrap().1.parse().unwrap()
     }
 
     /// Checks that the text contains all `parts`, in this order. A line break counts as one space.
@@ -176,6 +176,16 @@ impl Answer {
     pub(super) fn lacks(self, part: &str) -> Self {
         assert!(!self.0.contains(part), "the text has `{part}`");
         self
+    }
+
+    /// Checks that the value `subject` has a row that names the line with `code`, and returns the question that follows it.
+    #[track_caller]
+    pub(super) fn row(&self, subject: &str, code: &str) -> Question {
+        let (_, row) =
+            self.0.rsplit_once(&format!("\n  {subject}")).unwrap_or_else(|| panic!("`{subject}` has no row"));
+        let [number, _, _, place] = Vec::from_iter(row.split_whitespace().take(4))[..] else { panic!("{row}") };
+        assert!(SAMPLE.place(code).ends_with(&format!("/{place}")), "`{subject}` comes from {place}");
+        Question::At(number.trim_start_matches('#').parse().unwrap())
     }
 
     /// Checks that the only line with a mark contains `code`.

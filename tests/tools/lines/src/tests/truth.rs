@@ -19,6 +19,16 @@ fn a_heading_gives_a_clock_that_differs() {
 }
 
 #[test]
+fn a_heading_omits_a_clock_that_its_lines_do_not_read() {
+    SAMPLE.run("clock").at(r#"keep("woken")"#).lacks("own clock");
+}
+
+#[test]
+fn a_let_chain_binds_its_variables_before_its_block() {
+    SAMPLE.run("patterns").at("keep(found + 14)").has(&["taken; found = 19"]).lacks("in the end, found");
+}
+
+#[test]
 fn a_heading_truncates_a_wait_as_the_story_does() {
     SAMPLE.run("clock").at(r#"keep("woken")"#).has(&["wakes after 28 ms"]);
 }
@@ -41,7 +51,7 @@ fn the_only_change_of_the_field_that_a_failure_is_about_gets_the_mark_of_its_loc
     ask("commit").lacks("\n>"); // A loop changes it three times.
     ask("vote").lacks("\n>");
 
-    let mut run = SAMPLE.run("stub");
+    let mut run = SAMPLE.run("helpers");
     let choice = Choice { field_word: Some("term".to_owned()), ..first_turn(&run) };
     run.ask(Question::Failure(choice)).marks("guard.term = 60");
 }
@@ -76,7 +86,8 @@ fn an_endless_loop_shows_its_first_iterations_and_the_origin_of_its_condition() 
     run.request.run.hangs = true;
     run.request.run.identity = SAMPLE.identity_of_hang("endless");
     let listing = run.ask(Question::Failure(Choice::default())).marks("while state.term > 10");
-    let listing = listing.has(&["50 > 10: yes", "50 > 10: yes", "still repeating", "`state.term` = 50", "`voter`"]);
+    let listing = listing.has(&["50 > 10: yes", "50 > 10: yes", "still repeating"]);
+    listing.row("state.term = 50", "state.term = 50");
     assert!(listing.0.lines().count() < 30);
     run.line("while state.term > 10").has(&["times before the run was stopped"]);
 }

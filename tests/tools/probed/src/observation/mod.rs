@@ -14,8 +14,9 @@ use labsim::line_probes::Values;
 use self::changes::Unfinished;
 use crate::debug_text::contrasted;
 use crate::field_writes::FieldLog;
+use crate::last_reads::LastReads;
 use crate::ledger::{Candidate, Ledger, Life, Site, Write};
-use crate::protocol::{Meaning, Part, Place, Plan, Point, Value, Writer};
+use crate::protocol::{Meaning, MissedChange, Part, Place, Plan, Point, Value, Writer};
 use crate::type_names::Types;
 use crate::value_text::{CHARS_MAX, Formatter};
 
@@ -35,6 +36,7 @@ pub(crate) struct Observer {
     pub(crate) formatter: Formatter,
     ledger: Ledger,
     pub(crate) field_log: FieldLog,
+    pub(crate) last_reads: LastReads,
     /// For each thread whose variables matter, its unfinished calls.
     calls: BTreeMap<(u32, u32), Vec<Call>>,
     unfinished: VecDeque<Unfinished>,
@@ -63,6 +65,7 @@ impl Observer {
             formatter: Formatter::new(plan.detail),
             ledger: Ledger::default(),
             field_log: FieldLog::new(&plan.search),
+            last_reads: LastReads::default(),
             calls: BTreeMap::new(),
             unfinished: VecDeque::new(),
             reborrows: VecDeque::new(),
@@ -83,9 +86,17 @@ impl Observer {
         while let Some(call) = self.calls.get_mut(&visit.thread()).and_then(Vec::pop) {
             call.variables.into_iter().for_each(|bytes| self.ledger.release(bytes));
             if call.probe == visit.point.probe {
-                return;
+                break;
             }
         }
+        // A thread that has left the student's code waits for none of its values.
+        if visit.is_kept && visit.point.turn.copy == 0 && self.calls.get(&visit.thread()).is_none_or(Vec::is_empty) {
+            self.last_reads.forget(visit.point.turn.thread);
+        }
+    }
+
+    pub(crate) fn missed_changes(&self) -> Vec<MissedChange> {
+        self.last_reads.missed_changes(&self.ledger)
     }
 
     /// Notes what a probe reports. Returns its values if the hit is kept.
@@ -106,6 +117,9 @@ impl Observer {
     fn read(&mut self, visit: Visit, places: &'static [Place], values: Values<'_>) -> Vec<(Site, Value)> {
         let sites = self.sites(visit, places, values, |position, _| places[position].part != Part::Collection);
         let candidates = self.candidates(visit, places, &sites);
+        for (position, site) in sites.iter().enumerate() {
+            self.last_reads.add(Point { position, ..visit.point }, site);
+        }
         let writer_of = |position: usize, site: &Site| {
             let own = candidates[position].as_ref().map(|candidate| candidate.check(site));
             let collection = || {

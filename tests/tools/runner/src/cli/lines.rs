@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Duration;
 
 use grading::suites::{LabTest, Registry};
 use labsim::moments::Moment;
@@ -22,9 +23,13 @@ use crate::report::write_run_page;
 use crate::run::own_test::OwnTest;
 use crate::run::paths::lab_folder;
 use crate::run::printed_lines::with_printed_lines;
+use crate::run::record_budget::RecordSize;
 use crate::run::sources::quoted_path;
 use crate::run::{Report, Run, once, provided_code, submission};
 use crate::worker::locate_change;
+
+/// The number of events between two points at which a replay may stop.
+const CHECKPOINT_EVENTS: u64 = 512;
 
 /// What to list.
 pub(super) enum Question {
@@ -62,6 +67,7 @@ pub(super) fn list(
     let page = outputs::page(page.and_then(|page| page.html), is_opened, &name, &[Path::new(&selector.what)])?;
     let tried = selected.try_out();
     let prints = tried.as_ref().is_some_and(|tried| !tried.run.output.is_empty());
+    let stall = tried.as_ref().filter(|_| page.is_none()).and_then(long_stall);
     let (report, record, visits) = match tried.filter(|tried| !tried.run.can_be_recorded() || tried.run.loops_forever())
     {
         Some(tried) if tried.run.loops_forever() => (tried, Record::default(), Vec::new()),
@@ -72,7 +78,7 @@ pub(super) fn list(
                     .to_owned(),
             );
         }
-        None => capturing(prints, || record_with_mark(&selected, matches!(question, Question::Failure))),
+        None => capturing(prints, || record_with_mark(&selected, &question, stall)),
     };
 
     let turn_of = turns_of_events(&visits);
@@ -104,6 +110,7 @@ pub(super) fn list(
             prints,
             identity: identity(&report.run),
             hangs: report.run.loops_forever(),
+            checkpoints: visits.iter().filter_map(checkpoint).collect(),
         },
         nodes: record.nodes.clone(),
         exit_code: report.run.kind().map_or(0, |kind| kind.exit_code()),
@@ -133,11 +140,30 @@ fn page_without_code(
     })
 }
 
-/// Records the run with its moments. If it `needs_mark`, its report marks the same statement as that of `lab run`.
-fn record_with_mark(selected: &SelectedRun, needs_mark: bool) -> (Report, Record, Vec<Visit>) {
-    let ((mut report, record), visits) = moments::collect(None, || selected.record_here());
+/// Returns the start of the stall with which a seed's run fails, if its report has only an abridged record.
+fn long_stall(tried: &Report) -> Option<Duration> {
+    let is_long = RecordSize::for_report(&tried.run.stats) != Some(RecordSize::Full);
+    tried.run.finding()?.waited_since.filter(|_| is_long && tried.saved.is_none())
+}
+
+/// Records the run with its moments. For a failure, its report marks the same statement as that of `lab run`. Like that
+/// report, it keeps only the events around the start of a long `stall`, unless it is asked about another call.
+fn record_with_mark(
+    selected: &SelectedRun,
+    question: &Question,
+    stall: Option<Duration>,
+) -> (Report, Record, Vec<Visit>) {
+    let abridged = stall.map(|since| {
+        moments::collect(None, || once::record_at_most(selected.job, None, RecordSize::Abridged, Some(since)))
+    });
+    let has_answer = |record: &Record| match question {
+        Question::Call(call) => record.events.iter().any(|it| it.kind == "send" && it.number_of("call") == Some(*call)),
+        _ => true,
+    };
+    let abridged = abridged.filter(|((_, record), _)| has_answer(record));
+    let ((mut report, record), visits) = abridged.unwrap_or_else(|| moments::collect(None, || selected.record_here()));
     locate_change(&mut report, &record, None);
-    if let Some(change) = report.change.as_ref().filter(|_| needs_mark) {
+    if let Some(change) = report.change.as_ref().filter(|_| matches!(question, Question::Failure)) {
         let (_, statement) = once::probe(selected.job, selected.trial().as_ref(), change);
         locate_change(&mut report, &record, statement.as_ref());
     }
@@ -147,13 +173,18 @@ fn record_with_mark(selected: &SelectedRun, needs_mark: bool) -> (Report, Record
 fn turns_of_events(visits: &[Visit]) -> impl Fn(u64) -> Option<Turn> {
     let mut turns = Vec::new();
     for visit in visits {
-        if let (Moment::Event(number), Some(turn)) = (visit.moment, visit.turn) {
+        if let (Moment::Event(number), Some((turn, _))) = (visit.moment, visit.position) {
             let node = turn.node.map(|node| node.0);
             turns.resize(turns.len().max(number as usize + 1), None);
             turns[number as usize] = Some(Turn { copy: 0, thread: turn.thread, waits: turn.waits, node });
         }
     }
     move |event| *turns.get(event as usize)?
+}
+
+fn checkpoint(visit: &Visit) -> Option<(u64, u64)> {
+    let Moment::Event(event) = visit.moment else { return None };
+    event.is_multiple_of(CHECKPOINT_EVENTS).then_some((event, visit.position?.1))
 }
 
 /// Answers the part of `question` that needs the record.
@@ -225,7 +256,6 @@ fn hand_over(request: &Request) -> Result<ExitCode, String> {
     let json = serde_json::to_vec(request).map_err(|error| format!("cannot pass on the workspace's path: {error}"))?;
     let written = std::fs::create_dir_all(&request.folder).and_then(|()| std::fs::write(&file, json));
     written.map_err(|error| format!("cannot write {}: {error}", file.display()))?;
-    eprintln!("note: building a copy of your code with probes; your files do not change");
     let quiet = (!std::io::stderr().is_terminal()).then_some("--quiet");
     Program::LINES.run(cargo::command().arg("run").args(quiet), &request.root, &[file.into()]).map_err(cargo::unstarted)
 }

@@ -54,7 +54,7 @@ pub(super) struct Why {
     /// List the lines of your code behind the failure, with their values. With --call, list the lines of that RPC
     #[arg(long, conflicts_with = "entry")]
     lines: bool,
-    /// List the turn at this position of the run, and where its values come from. Listings print these numbers
+    /// List the lines that lead to this position of the run, and the values that they use. Listings print these numbers
     #[arg(long, value_name = "NUMBER", conflicts_with_all = ["line", "call", "entry", "server", "field"], allow_negative_numbers = true)]
     at: Option<u64>,
     /// List the executions of this line of your code, with their values

@@ -13,7 +13,8 @@ pub(crate) struct Visit {
     pub(crate) moment: Moment,
     pub(super) thread: u32,
     pub(super) node: Option<NodeId>,
-    pub(crate) turn: Option<Turn>,
+    /// The thread's turn, and the run's hash so far.
+    pub(crate) position: Option<(Turn, u64)>,
 }
 
 struct Visits {
@@ -50,7 +51,9 @@ fn visit(moment: Moment, thread: u32) {
     if visits.stop == Some(visits.all.len()) {
         lab_debug_stop();
     }
-    visits.all.push(Visit { moment, thread, node: Node::current().map(|node| node.id()), turn: line_probes::turn() });
+    let node = Node::current().map(|node| node.id());
+    let position = line_probes::position().map(|position| (position.turn, position.hash));
+    visits.all.push(Visit { moment, thread, node, position });
 }
 
 /// Marks the requested moment. The debugger sets a breakpoint on this function.

@@ -216,7 +216,7 @@ mod tests {
             moment: Moment::Event(it.number),
             thread: 0,
             node: None,
-            turn: None,
+            position: None,
         }));
         let mut steps = Vec::from_iter(events[..3].iter().map(|event| story::stepped(event, event.kind)));
         steps[..2].iter_mut().for_each(|step| step.place = Some("kvraft/src/clerk.rs:7".to_owned()));

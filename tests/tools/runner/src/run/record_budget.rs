@@ -33,7 +33,7 @@ pub(crate) enum RecordSize {
 
 impl RecordSize {
     /// Returns the size of the record for the report of a run, or `None` if the run is too long to be recorded at all.
-    pub(super) fn for_report(run: &Stats) -> Option<Self> {
+    pub(crate) fn for_report(run: &Stats) -> Option<Self> {
         let size = if fewest_events(run) <= FULL_EVENTS as u64 { Self::Full } else { Self::Abridged };
         (run.steps <= OPERATIONS_MAX).then_some(size)
     }

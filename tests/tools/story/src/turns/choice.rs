@@ -60,7 +60,8 @@ impl<'a> Turns<'a> {
         for step in steps.iter().filter(|step| !is_end_by_chance || !matches!(step.what, End)) {
             chooser.add_with_calls(&run, step, Relevance::Cited);
         }
-        if marked.is_none() || finding.is_omission {
+        // Probes are slow until the last chosen turn, which matters in a run that is too long to record.
+        if marked.is_none() || finding.is_omission && trace.is_complete() {
             chooser.add_latest(&run);
         }
 
@@ -72,7 +73,7 @@ impl<'a> Turns<'a> {
 
         let late_leader = marked.filter(|_| finding.code == Code::CommandSentLate);
         let request = late_leader.and_then(|it| trace.on_node_before(it).find(is!(What::Send(it) if it.is_request)));
-        let skipped = request.and_then(|request| line_sending(&run, request)).map(str::to_owned);
+        let skipped = request.and_then(|it| line_sending(&run, it).or_else(|| run.own_line(it))).map(str::to_owned);
 
         let is_cited = |probe: &Event<'_>| steps.iter().any(|step| probe.is_caused_by(step));
         let failed_probe = run.before.iter().filter(is!(Probe { lacks: Some(_) })).find(is_cited);

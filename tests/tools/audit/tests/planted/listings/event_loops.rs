@@ -64,7 +64,9 @@ fn a_match_index_from_the_reply_to_an_old_snapshot_is_followed_to_that_reply() {
             let test = "target/late-snapshot.scenario --seed 3";
             lab.marks(test, "replication.rs", "fn handle_append_reply").lacks("event_loop.rs");
             let listing = lab.run(&format!("why {test} --lines")).has(&["> replication.rs", "if reply.success"]);
-            listing.has(&["reply to InstallSnapshot"]).has(&["self.matched = ", "matched: 0 -> "]);
+            lab.follow(&listing, "self.matched = 5")
+                .has(&["reply to InstallSnapshot"])
+                .has(&["self.matched = ", "matched: 0 -> "]);
         },
     );
 }
@@ -79,7 +81,7 @@ fn a_flag_that_suppresses_heartbeats_is_the_marked_condition() {
     ];
     with_changes(&changes, |lab| {
         let listing = lab.list_failure("fail_agree_2b --strict").has(&["> progress.rs", "self.awaited.is_none() &&"]);
-        listing.has(&["awaited: None -> Some("]);
+        listing.has(&["self.awaited = Some(", "#", "self.awaited = ("]);
     });
 }
 
@@ -87,8 +89,8 @@ fn a_flag_that_suppresses_heartbeats_is_the_marked_condition() {
 #[ignore = "builds a scratch copy of the workspace"]
 fn a_flag_that_delays_a_command_is_the_marked_condition() {
     with_changes(&[["progress.rs", "self.awaited.take_if(|awaited| *awaited <= last);", ""]], |lab| {
-        let listing = lab.list_failure("swarm_2b --strict").has(&["serves a call of `start`"]);
-        listing.has(&["> progress.rs", "self.awaited.is_none()"]).has(&["`self.awaited` = Some(", " set here"]);
+        let listing = lab.list_failure("swarm_2b --strict").has(&["self.next = self.next.max(last + 1);"]);
+        listing.has(&["> progress.rs", "self.awaited.is_none()"]).has(&["self.awaited = Some(", "#", "progress.rs"]);
     });
 }
 
@@ -186,5 +188,51 @@ fn without_a_lock_a_wrong_match_index_is_marked_in_its_handler() {
 fn without_a_lock_a_resend_is_not_said_to_handle_the_reply() {
     without_lock(&[["progress.rs", "self.next = retry_at.clamp(self.matched + 1, prev);", ""]], |lab| {
         lab.marks("step_backs_up_2b --seed 0", "replication.rs", "fn handle_append_reply");
+    });
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn a_removal_is_marked_in_the_function_that_the_handler_calls_for_it() {
+    with_changes(&[["replication.rs", "known < entries.len()", "known <= entries.len()"]], |lab| {
+        lab.marks("fail_no_agree_2b --seed 0", "replication.rs", "self.storage.truncate_after(");
+    });
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn an_election_without_requests_is_marked_where_it_starts() {
+    with_changes(&[["election.rs", "self.network.request_vote(peer, args.clone());", ""]], |lab| {
+        let report = lab.marks("initial_election_2a --seed 0", "election.rs", "set_term_and_vote(term, Some(self.me))");
+        report.has(&["but sends no request"]);
+    });
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn rejections_after_an_ignored_snapshot_are_marked_in_the_snapshots_handler() {
+    let install = "if self.accept_leader(args.term) && args.last_included.index > self.commit_index {";
+    with_changes(&[["snapshot.rs", install, "if self.accept_leader(args.term) && args.data.is_empty() {"]], |lab| {
+        lab.marks("snapshot_install_2d --seed 0", "snapshot.rs", "self.accept_leader(args.term)");
+    });
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn a_request_whose_handler_waits_for_the_loop_is_marked_in_the_loop() {
+    let waiting = "let events = self.events.clone();
+        move |args| {
+            let (answer, reply) = channel::bounded(1);
+            _ = events.send(Event::AppendEntries(args, answer));
+            reply.recv().unwrap_or(crate::message::AppendEntriesReply { term: 0, success: false, retry_at: 0 })
+        }";
+    let method = format!(".method(APPEND_ENTRIES, {{ {waiting} }})");
+    let changes = [
+        ["peer.rs", ".method_later(APPEND_ENTRIES, self.forward(Event::AppendEntries))", &method],
+        ["event_loop.rs", "Responder<AppendEntriesReply>", "Sender<AppendEntriesReply>"],
+        ["state.rs", "self.role = Role::follower();\n        true", "true"],
+    ];
+    with_changes(&changes, |lab| {
+        lab.marks("initial_election_2a --seed 0 --strict", "replication.rs", "fn answer_append_entries");
     });
 }

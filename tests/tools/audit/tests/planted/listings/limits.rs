@@ -15,7 +15,7 @@ fn an_endless_loop_is_marked_in_the_report_and_listed() {
         let report = lab.run("run initial_election_2a --seed 0").has(&["--> ", &place]).has(&["= lines: "]);
         assert_eq!(report.code, 15);
         let listing = lab.run("why initial_election_2a --seed 0 --lines").has(&["> election.rs", "while std::hint"]);
-        listing.has(&["0 < 1: yes"]).has(&["still repeating"]).matches_snapshot("endless-loop");
+        listing.has(&["0 < 1: yes"]).has(&["still repeating"]).lacks(" test  ").matches_snapshot("endless-loop");
     });
 }
 

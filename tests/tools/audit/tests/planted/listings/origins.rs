@@ -1,4 +1,5 @@
-//! Tests that the default listing of a bug whose cause is in an earlier turn shows that cause.
+//! Tests that the default listing of a bug whose cause is in an earlier turn shows that cause, or has a row that
+//! leads to it.
 
 use super::{Lab, Output, with_scratch_copy};
 
@@ -60,7 +61,8 @@ fn a_flag_that_one_path_never_clears_is_followed_from_the_last_turn_of_the_sende
         let command = lab.lines_command("fail_agree_2b --strict");
         lab.write_page(&command, "flag-not-cleared");
         let listing = lab.run(&command).has(&["in its last turn"]).has(&["!busy: no"]);
-        listing.has(&["self.peers[peer].busy = true;", "false -> true"])
+        lab.follow(&listing, "].busy = true").has(&["> ", "self.peers[peer].busy = true;", "false -> true"]);
+        listing.has(&["> ", "!busy"])
     };
     with_bug("raft", &changes, check, "flag-not-cleared");
 }
@@ -76,8 +78,10 @@ fn a_match_index_is_followed_to_the_reply_to_an_old_snapshot() {
         std::fs::write(scenario, include_str!("../scenarios/late-snapshot.scenario")).unwrap();
         let command = "why target/late-snapshot.scenario --seed 7 --lines";
         lab.write_page(command, "old-snapshot-reply");
-        let listing = lab.run(command).has(&["reply to InstallSnapshot"]);
-        listing.has(&["peer.matched = peer.matched.max(index);", "matched: 0 -> "])
+        let listing = lab.run(command);
+        let writer = lab.follow(&listing, "peer.matched = 5").has(&["reply to InstallSnapshot"]);
+        writer.has(&["reply.term, reply.term,"]).has(&["peer.matched = peer.matched.max(index);", "matched: 0 -> "]);
+        listing
     };
     with_bug("raft", &changes, check, "old-snapshot-reply");
 }
@@ -100,7 +104,7 @@ fn the_term_of_a_vote_is_followed_to_the_server_that_has_built_the_reply() {
             "why initial_election_2a --seed 0 --line {}",
             lab.place("raft/src/election.rs", "== reply.term")
         ));
-        lab.go_further(&executions).has(&["`reply.term`", "from the reply to call"]).has(&built[..1]);
+        lab.go_further(&executions).has(&["reply.term = ", "#", "RequestVoteReply { term, granted }"]);
         lab.list_failure("initial_election_2a").has(&built)
     };
     with_bug("raft", &changes, check, "old-term-in-vote");
@@ -162,9 +166,9 @@ fn the_second_execution_after_a_snapshot_without_duplicates_is_listed() {
     let changes =
         [["store.rs", "    numbers: BTreeMap<u64, u64>,", "    #[serde(skip)]\n    numbers: BTreeMap<u64, u64>,"]];
     let check = |lab: &Lab| {
-        lab.list_failure("snapshot_unreliable_recover_3b")
-            .has(&["if self.has_executed(command)", "no"])
-            .has(&["self.store = decode(&data)"])
+        let listing = lab.list_failure("snapshot_unreliable_recover_3b").has(&["self.store = decode(&data)"]);
+        lab.follow(&listing, "receives entry 115").has(&["if self.has_executed(command)", "no"]);
+        listing
     };
     with_bug("service", &changes, check, "duplicates-not-saved");
 }
@@ -176,4 +180,18 @@ fn a_thread_that_has_exited_is_listed_in_its_last_turn() {
     let check =
         |lab: &Lab| lab.run("why swarm_2c --seed 1 --lines").has(&["in its last turn"]).has(&["if true => return"]);
     with_bug("raft", &changes, check, "exited-applier");
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn a_write_that_does_not_wake_the_applier_is_named() {
+    let tick = "if state.role != Role::Leader && Instant::now() >= state.election_deadline {";
+    let quiet =
+        format!("if state.role == Role::Follower && Instant::now() < state.election_deadline {{ continue; }}\n{tick}");
+    let changes = [["replication.rs", "self.changed.notify_all();\n        reply", "reply"], ["lib.rs", tick, &quiet]];
+    let check = |lab: &Lab| {
+        let listing = lab.list_failure("basic_agree_2b").has(&["`applier` ran no further line"]);
+        listing.has(&["commit_index = 1", "#", "state.commit_index = state.commit_index.max("])
+    };
+    with_bug("raft", &changes, check, "unwoken-applier");
 }

@@ -1,6 +1,7 @@
-//! Runs one function of a test's program. Without a plan, it prints the inputs of that run's turns, or the identity
-//! of a run that hangs.
+//! Runs one function of a test's program. Without a plan, it prints the inputs of that run's turns and its
+//! checkpoints, or the identity of a run that hangs.
 
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use labsim::moments::Moment;
@@ -9,15 +10,16 @@ use plumbing::listing_request::{Identity, Turn};
 #[path = "sample.rs"]
 mod sample;
 
-static TURNS: Mutex<Vec<(u64, Turn)>> = Mutex::new(Vec::new());
+static TURNS: Mutex<Vec<(u64, Turn, u64)>> = Mutex::new(Vec::new());
 
 fn simulate(name: String, config: labsim::Config) -> labsim::Outcome<()> {
     labsim::simulate(labsim::Config { record: true, ..config }, move || {
         labsim::record::flow::start(|_| 0, |_| false);
         labsim::moments::observe(|moment, _| {
-            if let (Moment::Event(event), Some(turn)) = (moment, labsim::line_probes::turn()) {
+            if let (Moment::Event(event), Some(position)) = (moment, labsim::line_probes::position()) {
+                let turn = position.turn;
                 let node = turn.node.map(|node| node.0);
-                TURNS.lock().unwrap().push((event, Turn { copy: 0, thread: turn.thread, waits: turn.waits, node }));
+                TURNS.lock().unwrap().push((event, Turn { copy: 0, thread: turn.thread, waits: turn.waits, node }, position.hash));
             }
         });
         sample::run(&name);
@@ -37,7 +39,9 @@ fn main() {
         labsim::exit(0);
     }
     let record = simulate(name, labsim::Config::seed(0)).record;
-    let turns = std::collections::BTreeMap::from_iter(TURNS.lock().unwrap().drain(..));
+    let events = TURNS.lock().unwrap();
+    let turns = BTreeMap::from_iter(events.iter().map(|(event, turn, _)| (*event, *turn)));
+    let checkpoints = BTreeMap::from_iter(events.iter().map(|(event, _, hash)| (*event, *hash)));
     let turn_of = |event| turns.get(&event).copied();
-    println!("{}", serde_json::to_string(&story::Turns::new(&record, &turn_of).inputs()).unwrap());
+    println!("{}", serde_json::to_string(&(story::Turns::new(&record, &turn_of).inputs(), checkpoints)).unwrap());
 }

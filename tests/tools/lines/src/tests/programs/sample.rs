@@ -8,14 +8,14 @@ use std::mem;
 use labrpc::{Network, Service};
 use labsim::channel::{Receiver, bounded, unbounded};
 use labsim::node::Node;
-use labsim::sync::{Arc, Mutex};
+use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::thread;
 use labsim::time::{Duration, Instant};
 
 const MILLISECOND: Duration = Duration::from_millis(1);
 
 pub fn run(name: &str) {
-    let run = match name {
+    let run: fn() = match name {
         "fields" => fields,
         "elements" => elements,
         "untraced" => untraced,
@@ -33,9 +33,12 @@ pub fn run(name: &str) {
         "default" => derived_default,
         "crash" => crash,
         "closure" => named_closure,
-        "stub" => with_stub,
-        "stubs" => with_earlier_stubs,
-        "finished" => with_finished_functions,
+        "helpers" => with_helpers,
+        "relay" => relay,
+        "many" => many_values,
+        "patterns" => patterns,
+        "unwoken" => || applier(false),
+        "woken" => || applier(true),
         "unwritable" => unwritable,
         _ => long_log,
     };
@@ -286,31 +289,6 @@ impl State {
 
     fn compact(&mut self) {}
 
-    fn quorum(&self, members: u64) -> u64 {
-        1
-    }
-
-    fn text(&self) -> String {
-        format!("{self:?}")
-    }
-
-    fn patience(&self) -> u64 {
-        u64::MAX
-    }
-
-    fn timeout(&self) -> u64 {
-        150u64.pow(2)
-    }
-
-    fn size(&self) -> usize {
-        macro_rules! length {
-            () => {
-                self.log.len()
-            };
-        }
-        length!()
-    }
-
     fn lag(&self) -> u64 {
         self.log.len() as u64 - self.term
     }
@@ -321,7 +299,7 @@ impl State {
 }
 
 /// Has so many rows that its helpers are folded.
-fn with_stub() {
+fn with_helpers() {
     let shared = new_state();
     let mut guard = shared.lock();
     keep(guard.save());
@@ -337,23 +315,99 @@ fn with_stub() {
     folding();
 }
 
-fn with_earlier_stubs() {
-    let shared = new_state();
-    change(&shared, "counter", |state| keep(state.quorum(3)));
-    change(&shared, "voter", |state| state.term = 70);
-    keep(shared.lock().term + 11);
+#[derive(Debug)]
+enum Input {
+    Reply { peer: usize, upto: u64 },
 }
 
-fn tag(r#type: u64) -> String {
-    format!("<{type}>")
-}
-
-fn with_finished_functions() {
-    let shared = new_state();
-    change(&shared, "counter", |state| {
-        keep((state.text(), state.patience(), state.timeout(), state.size(), tag(1)));
+/// Calls `reply` on a new thread, as an event loop's helper for RPCs does.
+fn call_then(inbox: labsim::channel::Sender<Input>, reply: impl FnOnce() -> Input + Send + 'static) {
+    thread::spawn("call", move || {
+        thread::sleep(MILLISECOND);
+        inbox.send(reply()).unwrap();
     });
-    keep(shared.lock().term + 12);
+}
+
+fn relay() {
+    let shared = new_state();
+    change(&shared, "earlier", |state| state.peers[1].matched = 4);
+    let (sender, inbox) = unbounded();
+    let upto = 10 + 9;
+    call_then(sender, move || Input::Reply { peer: 1, upto });
+    let input = inbox.recv().unwrap();
+    let state = &mut *shared.lock();
+    match input {
+        Input::Reply { peer, upto } => {
+            state.peers[1].matched = state.peers[1].matched.max(upto) + peer as u64;
+        }
+    }
+}
+
+struct Wide {
+    a: u8,
+    b: u8,
+    c: u8,
+    d: u8,
+    e: u8,
+    f: u8,
+    g: u8,
+    h: u8,
+    i: u8,
+    j: u8,
+}
+
+fn many_values() {
+    let wide = Arc::new(Wide { a: 1, b: 2, c: 3, d: 4, e: 5, f: 6, g: 7, h: 8, i: 9, j: 10 });
+    thread::sleep(MILLISECOND);
+    if wide.b > 0 {
+        keep([wide.c, wide.d, wide.e, wide.f, wide.g, wide.h, wide.i, wide.j]);
+        keep(wide.a + 13);
+    }
+    keep(0);
+}
+
+struct Task {
+    id: Option<u64>,
+    name: String,
+}
+
+/// The closures capture only `id`, so `name` can still be moved.
+fn patterns() {
+    let task = Task { id: Some(19), name: String::new() };
+    let first = move || {
+        let Task { id: Some(id), .. } = task else { return };
+        keep(id);
+    };
+    let second = move || {
+        if let Task { id: Some(found), .. } = task
+            && found > 9
+        {
+            keep(found + 14);
+        }
+    };
+    keep((first(), task.name));
+    second();
+}
+
+/// A thread waits for a commit index. Unless it `is_notified`, it misses the last change.
+fn applier(is_notified: bool) {
+    let shared = new_state();
+    let changed = Arc::new(Condvar::new());
+    let (own, notifier) = (Arc::clone(&shared), Arc::clone(&changed));
+    thread::spawn("applier", move || {
+        let mut state = own.lock();
+        while state.commit < 40 {
+            changed.wait(&mut state);
+        }
+        keep("applies");
+        keep("and again");
+    });
+    change(&shared, "early", |state| state.commit = 19);
+    notifier.notify_all();
+    if !is_notified {
+        change(&shared, "last", |state| state.commit = 40);
+    }
+    thread::sleep(MILLISECOND);
 }
 
 fn named_closure() {

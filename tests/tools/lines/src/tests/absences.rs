@@ -1,0 +1,29 @@
+//! Tests the facts about what did not happen.
+
+use plumbing::listing_request::{Choice, Question, Relevance};
+
+use super::program::{Answer, SAMPLE};
+
+/// Lists a failure of the sample called `name` that is about the last turn with `code`.
+fn failure(name: &str, code: &str) -> Answer {
+    let mut run = SAMPLE.run(name);
+    let turns = vec![run.turn_of(code, Relevance::Stalled)];
+    run.ask(Question::Failure(Choice { turns, ..Choice::default() }))
+}
+
+#[test]
+fn a_write_that_a_waiting_thread_has_missed_is_named() {
+    let listing = failure("unwoken", "while state.commit < 40").has(&["`applier` ran no further line"]);
+    listing.row("state.commit = 40", "state.commit = 40");
+}
+
+#[test]
+fn a_write_that_a_waiting_thread_has_seen_is_not_called_missed() {
+    failure("woken", "while state.commit < 40").has(&["19 < 40: yes"]).lacks("no further line");
+}
+
+#[test]
+fn each_branch_that_never_ran_is_named_once() {
+    let listing = failure("unwoken", "while state.commit < 40").has(&["Never ran in this run: `keep(\"applies\")` at"]);
+    listing.lacks("and again").lacks("`changed.wait");
+}
