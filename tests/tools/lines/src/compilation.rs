@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use plumbing::build_output::{Artifact, CompilerMessage, Diagnostic};
+use plumbing::build_progress::output_with_progress;
 use plumbing::cargo::{self, Program};
 use plumbing::listing_request::Request;
 
-use crate::progress::Progress;
 use crate::source::Sources;
 use crate::{copy, note, wrapper};
 
@@ -26,8 +26,7 @@ pub(crate) fn build(request: &Request, sources: &mut Sources) -> Result<PathBuf,
         if copy::write(request, sources)? && attempt == 0 {
             note("note: building a copy of your code with probes; your files do not change");
         }
-        let _progress = Progress::begin("building");
-        let output = command.output().map_err(cargo::unstarted)?;
+        let output = output_with_progress(&mut command).map_err(cargo::unstarted)?;
         let lines = output.stdout.split(|byte| *byte == b'\n');
         let artifacts = lines.clone().filter_map(|line| serde_json::from_slice::<Artifact>(line).ok());
         let wanted = artifacts.filter(|artifact| artifact.profile.test == request.run.own_test.is_some());

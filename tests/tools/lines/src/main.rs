@@ -12,7 +12,7 @@
 //! | `copy` | Writes the copy, and remembers the probes that do not compile |
 //! | `compilation`, `wrapper` | Build a program from the copy, with the listener of the package `probed` |
 //! | `replay` | Runs that program, with fewer probes if they change the run |
-//! | `progress` | Shows that a build or a replay is still running |
+//! | `progress` | Shows that a replay is still running |
 //! | `recorded` | Holds the turns that the replays have kept, and notes those that are still needed |
 //! | `origins` | Follows the values of a turn back to their writers and senders |
 //! | `listing`, `executions`, `field` | Format the result of `--lines` and `--at`, of `--line`, and of `--field` |
