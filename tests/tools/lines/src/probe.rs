@@ -137,6 +137,11 @@ impl Probe {
         if let Kind::Values { role, values } = &self.kind { Some((*role, values)) } else { None }
     }
 
+    /// Returns true if the probe begins a step that has this `line`.
+    pub(crate) fn is_step_on(&self, line: usize) -> bool {
+        matches!(&self.kind, Kind::Step { lines, .. } if lines.contains(&line))
+    }
+
     /// Returns what the listener has to know about the probe.
     pub(crate) fn meaning(&self) -> Meaning {
         let Some((role, values)) = self.values() else {

@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use plumbing::listing_request::Relevance;
 use probed::debug_text::cut;
 use probed::protocol::Ending;
 
+use super::Examined;
 use super::rows::Row;
 use super::table::{Entry, subject};
 use crate::notes::Length;
@@ -19,8 +21,23 @@ const CHANGES_MAX: usize = 3;
 const BRANCHES_MAX: usize = 3;
 const CODE_CHARS_MAX: usize = 32;
 
+/// Returns the title and the rows for the first of the cited `turns` whose thread has missed a change. Only the server of
+/// the first turn counts.
+pub(super) fn missed_changes<'a, 'r: 'a>(
+    recorded: &Recorded<'_>,
+    turns: impl Iterator<Item = &'a Examined<'r>> + Clone,
+    length: Length,
+) -> Option<(String, Vec<Entry>)> {
+    let node = turns.clone().next()?.steps.turn().node;
+    let mut cited = turns.filter(|turn| turn.relevance >= Relevance::Cited && turn.steps.turn().node == node);
+    cited.find_map(|Examined { steps, .. }| {
+        let entries = Some(changes_after(recorded, steps, length)).filter(|entries| !entries.is_empty())?;
+        Some((format!("`{}` ran no further line, although these writes followed", steps.trace.actor.thread), entries))
+    })
+}
+
 /// Returns the writes that have changed what the last turn of a waiting thread has read, the latest read first.
-pub(super) fn missed_changes(recorded: &Recorded<'_>, steps: &Steps<'_>, length: Length) -> Vec<Entry> {
+fn changes_after(recorded: &Recorded<'_>, steps: &Steps<'_>, length: Length) -> Vec<Entry> {
     let is_whole_run = recorded.recording.ending == Ending::Same;
     let changes =
         recorded.recording.missed_changes.iter().rev().filter(|it| is_whole_run && it.read.turn == steps.turn());
@@ -32,13 +49,20 @@ pub(super) fn missed_changes(recorded: &Recorded<'_>, steps: &Steps<'_>, length:
     entries.take(CHANGES_MAX).collect()
 }
 
-/// Names the branches that never ran in the functions of `rows`, in the order of those rows.
-pub(super) fn unreached_branches<'a>(recorded: &Recorded<'_>, rows: impl Iterator<Item = &'a Row>) -> Option<String> {
+/// Names the branches that never ran in the functions of the `listed` turns, beginning with the marked function.
+pub(super) fn unreached_branches(recorded: &Recorded<'_>, listed: &[Examined<'_>]) -> Option<String> {
     let sources = recorded.sources;
+    let (decisive, others) = listed.split_first()?;
+    let section = &decisive.part.section;
+    let marked = section.mark.map(|mark| &section.rows[mark]);
+    // The functions that call the marked one may serve inputs of every kind.
+    let depth = marked.filter(|_| !recorded.request.is_verbose).map_or(0, |row| row.depth);
+    let own = marked.into_iter().chain(section.rows.iter().filter(|row| row.depth >= depth));
+    let rows = own.chain(others.iter().flat_map(|turn| &turn.part.section.rows));
+
     let mut known = BTreeSet::new();
     let functions = rows.filter_map(Row::place).filter_map(|(file, line)| {
-        let has_line = |probe: &&Probe| matches!(&probe.kind, Kind::Step { lines, .. } if lines.contains(&line));
-        Some((file, sources.0[file].probes.iter().find(has_line)?.function))
+        Some((file, sources.0[file].probes.iter().find(|probe| probe.is_step_on(line))?.function))
     });
     let functions = functions.filter(|function| known.insert(*function));
     let branches =

@@ -225,10 +225,7 @@ fn is_panic(recorded: &Recorded<'_>) -> bool {
 /// Returns the statement that the report marks, unless it only takes a lock. It is the last execution up to `event`.
 fn marked_hit(steps: &Steps<'_>, choice: &Choice, event: u64) -> Option<(usize, usize)> {
     let (file, line) = steps.sources.locate(choice.mark.as_deref()?)?;
-    let is_there = |hit: &usize| {
-        let has_line = matches!(&steps.probe(*hit).kind, Kind::Step { lines, .. } if lines.contains(&line));
-        file_number(steps.hits[*hit].probe) == file && has_line
-    };
+    let is_there = |hit: &usize| handler::is_statement_at(steps, *hit, (file, line));
     let all = (0..steps.hits.len()).filter(is_there);
     // If the turn begins in a wait, the report means that wait, and not the one on the same line that ends the turn.
     let is_finished = |hit: &usize| steps.end_of_statement(*hit) < steps.hits.len();

@@ -8,7 +8,7 @@ use plumbing::listing_request::Choice;
 use super::decisive::Candidate;
 use super::tree::changes_state;
 use crate::origins::steps::Steps;
-use crate::probe::{Kind, Probe};
+use crate::probe::Kind;
 use crate::source::file_number;
 
 /// The call that does the marked work.
@@ -52,9 +52,8 @@ pub(super) fn of(steps: &Steps<'_>, choice: &Choice, candidate: &Candidate<'_>) 
 /// a loop, there is one for each iteration that sends nothing.
 pub(super) fn skipping_conditions(steps: &Steps<'_>, choice: &Choice, own_work: &[bool]) -> Option<Vec<usize>> {
     let (file, line) = steps.sources.locate(choice.skipped.as_deref()?)?;
-    let has_line = |probe: &&Probe| matches!(&probe.kind, Kind::Step { lines, .. } if lines.contains(&line));
     let probes = &steps.sources.0[file].probes;
-    let function = &probes[probes.iter().find(has_line)?.function];
+    let function = &probes[probes.iter().find(|probe| probe.is_step_on(line))?.function];
     let is_entry = |hit: &usize| own_work[*hit] && enters(steps, *hit) && ptr::eq(steps.probe(*hit), function);
     let call = extent(steps, (0..steps.hits.len()).rfind(is_entry)?);
 
@@ -74,9 +73,8 @@ fn last_test(steps: &Steps<'_>, mut hits: Range<usize>) -> Option<usize> {
     (steps.statement_of(last)?..last).rfind(|hit| steps.is_condition(*hit)).or(Some(last))
 }
 
-fn is_statement_at(steps: &Steps<'_>, hit: usize, (file, line): (usize, usize)) -> bool {
-    let has_line = matches!(&steps.probe(hit).kind, Kind::Step { lines, .. } if lines.contains(&line));
-    has_line && file_number(steps.hits[hit].probe) == file
+pub(super) fn is_statement_at(steps: &Steps<'_>, hit: usize, (file, line): (usize, usize)) -> bool {
+    steps.probe(hit).is_step_on(line) && file_number(steps.hits[hit].probe) == file
 }
 
 /// Returns the hit that enters the call which contains `hit`, unless the turn begins inside that call.

@@ -137,33 +137,25 @@ impl<'r> Lister<'_, 'r> {
         let Self { recorded, printer, .. } = self;
         let is_verbose = recorded.request.is_verbose;
         let (listed, others) = self.turns();
+        if listed.is_empty() {
+            return None;
+        }
         let mut text = printer.merged(&Vec::from_iter(listed.iter().map(|turn| &turn.part)));
-        let decisive = listed.first()?;
 
         let values = self.used(&listed);
         let values = values.iter().map(|read| Entry::of_value(recorded, read, printer.length));
         let mut values = Vec::from_iter(values);
         let omitted_values = values.drain(values.len().min(if is_verbose { usize::MAX } else { VALUES_MAX })..).count();
-        let cited = listed.iter().chain(&others).filter(|turn| turn.relevance >= Relevance::Cited);
-        let on_server = cited.filter(|turn| turn.steps.turn().node == decisive.steps.turn().node);
-        let mut missed = on_server.map(|turn| (turn, absences::missed_changes(recorded, &turn.steps, printer.length)));
-        let (waiting, missed) = missed.find(|(_, entries)| !entries.is_empty()).unwrap_or((decisive, Vec::new()));
+        let missed = absences::missed_changes(recorded, listed.iter().chain(&others), printer.length);
+        let (unseen, missed) = missed.unwrap_or_default();
         let turns = others.iter().filter(|turn| is_verbose || turn.decides()).filter_map(Examined::entry);
         let turns = Vec::from_iter(turns.take(if is_verbose { usize::MAX } else { OTHER_TURNS_MAX }));
-        let unseen =
-            format!("`{}` ran no further line, although these writes followed", waiting.part.trace.actor.thread);
         let tables = [("These lines used", &values), (&unseen, &missed), ("Other turns behind the report", &turns)];
         text += "\n";
         text.extend(tables.map(|(title, entries)| table::text(recorded, title, entries)));
 
         if matches!(recorded.request.question, Question::Failure(_)) {
-            let section = &decisive.part.section;
-            let marked = section.mark.map(|mark| &section.rows[mark]);
-            // The functions that call the marked one may serve inputs of every kind.
-            let depth = marked.filter(|_| !is_verbose).map_or(0, |row| row.depth);
-            let others = listed[1..].iter().flat_map(|turn| &turn.part.section.rows);
-            let rows = marked.into_iter().chain(section.rows.iter().filter(|row| row.depth >= depth)).chain(others);
-            text.extend(absences::unreached_branches(recorded, rows).map(|fact| wrapped("", "  ", &fact)));
+            text.extend(absences::unreached_branches(recorded, &listed).map(|fact| wrapped("", "  ", &fact)));
         }
         if is_verbose && !others.is_empty() {
             let parts = Vec::from_iter(others.iter().map(|turn| &turn.part));

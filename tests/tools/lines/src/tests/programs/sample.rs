@@ -37,8 +37,8 @@ pub fn run(name: &str) {
         "relay" => relay,
         "many" => many_values,
         "patterns" => patterns,
-        "unwoken" => || applier(false),
-        "woken" => || applier(true),
+        "unwoken" => || applier(true),
+        "woken" => || applier(false),
         "unwritable" => unwritable,
         _ => long_log,
     };
@@ -389,8 +389,8 @@ fn patterns() {
     second();
 }
 
-/// A thread waits for a commit index. Unless it `is_notified`, it misses the last change.
-fn applier(is_notified: bool) {
+/// A thread waits for a commit index. It is woken for the first change, but not for a second one.
+fn applier(has_second_change: bool) {
     let shared = new_state();
     let changed = Arc::new(Condvar::new());
     let (own, notifier) = (Arc::clone(&shared), Arc::clone(&changed));
@@ -404,7 +404,7 @@ fn applier(is_notified: bool) {
     });
     change(&shared, "early", |state| state.commit = 19);
     notifier.notify_all();
-    if !is_notified {
+    if has_second_change {
         change(&shared, "last", |state| state.commit = 40);
     }
     thread::sleep(MILLISECOND);
