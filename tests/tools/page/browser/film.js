@@ -71,7 +71,7 @@ const replaceFrames = () => {
 const seek = (page, view) => page.evaluate(`
   if (!window.tick) (${replaceFrames})();
   history.replaceState(null, "", ${JSON.stringify(`#${view}`)});
-  dispatchEvent(new Event("hashchange"));
+  dispatchEvent(new HashChangeEvent("hashchange", { newURL: location.href }));
 `);
 
 /** @type {(page: Page) => Promise<Picture>} */

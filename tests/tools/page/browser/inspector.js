@@ -172,6 +172,15 @@ const anOperationHasOneName = async (page, _file, address) => {
 };
 
 /** @type {Use} */
+const aNewAddressSurvivesAResize = async (page) => {
+  const [{ number }] = await eventsOf(page, "commit");
+  // The browser announces a new address later than it sets it.
+  await page.evaluate(`location.hash = "event=${number}&wide"; dispatchEvent(new Event("resize"))`);
+  await page.locator("body.wide").waitFor({ state: "attached" });
+  assert.equal(await page.evaluate(() => location.hash), `#event=${number}&wide`);
+};
+
+/** @type {Use} */
 const aClickOnALogSelectsItsEntry = async (page) => {
   await click(page, "#steps button", "removes entries");
   await press(page, "ArrowUp");
@@ -261,6 +270,7 @@ const uses = [
   ["snapshot_install_unreliable_2d.html", anEntryIsAppliedBecauseItIsCommitted],
   ["backup_2b.html", anEntryBeyondTheCommitIndexMayBeCommitted],
   ["red/moments-figure8_unreliable_2c.html", omittedEffectsAreMentioned],
+  ["backup_2b.html", aNewAddressSurvivesAResize],
   ["backup_2b.html", aClickOnALogSelectsItsEntry],
   ["backup_2b.html", theStudentsTextStaysText],
 ];

@@ -11,8 +11,8 @@ const canPlay = (run) => run.columns > 0 && run.events.length > 0;
 
 const entryIndexOf = (text) => (/^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined);
 
-const readAddress = (run) => {
-  const given = new URLSearchParams(location.hash.slice(1));
+const readAddress = (run, address) => {
+  const given = new URLSearchParams(new URL(address).hash.slice(1));
   const number = (name) => Number(given.get(name));
   const view = { zoom: ZOOMS.includes(number("zoom")) ? number("zoom") : 1 };
   for (const name of SWITCHES) view[name] = given.has(name);

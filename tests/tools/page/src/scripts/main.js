@@ -224,8 +224,8 @@ const start = () => {
   };
 
   const selectRow = (row, event) => select({ row, ...(run.eventOf(event) && { event }) });
-  const fromAddress = () => {
-    const given = readAddress(run);
+  const fromAddress = (address) => {
+    const given = readAddress(run, address);
     isDeliberate = false;
     chosen.entry = given.entry;
     Object.assign(playback, given.playback);
@@ -287,7 +287,8 @@ const start = () => {
     measure();
     chooseAgain();
   });
-  addEventListener("hashchange", fromAddress);
+  // By the time of this event, a resize may have written the previous address again.
+  addEventListener("hashchange", ({ newURL }) => fromAddress(newURL));
   addEventListener("keydown", (event) => {
     // A field or a panel that has the focus keeps the keys that move or scroll it, and the space bar still presses a button.
     if (event.target.matches("input, select, [tabindex='0']:not(#scroll, button), #inspector *") && /^(Arrow|Page|Home|End)/.test(event.key)) return;
@@ -304,5 +305,5 @@ const start = () => {
     else press(event.key);
     isDeliberate = true;
   });
-  fromAddress();
+  fromAddress(location.href);
 };
