@@ -70,6 +70,8 @@ impl<'a> Stall<'a> {
         let waits = self.threads.values().filter_map(|thread| thread.iter().rfind(|it| it.number < deposed.number));
         let is_unwoken = |wait: &Event<'a>| {
             let is_idle = wait.wait() == Some(Wait::Condvar) && wait.wait_end().is_none_or(|end| end >= deposed.at);
+            // A thread that is woken again and again also ends the term in a wait.
+            let is_idle = is_idle && wait.at + SILENCE_MIN <= deposed.at;
             is_idle && wait.node == won.node && wait.is_in_raft() && !appliers.contains(self.trace.thread_name(wait))
         };
         let mut waits = Vec::from_iter(waits.copied().filter(is_unwoken));

@@ -291,6 +291,18 @@ fn waiting_threads_with_one_name_are_named_once_and_from_the_start_of_their_wait
     assert_eq!((&*line.text, line.event), ("`work` of S0 waits on a Condvar for the rest of that term", 7));
 }
 
+#[test]
+fn a_thread_that_is_woken_throughout_a_term_is_not_said_to_be_left_waiting() {
+    let mut written = begun();
+    becomes(&mut written, 0, "leader", 2);
+    in_raft(&mut written, 1, "wait", "raft/src/lib.rs:7:1");
+    written.0.last_mut().unwrap().at += Duration::from_secs(5);
+    in_raft(&mut written, 2, "wait", "raft/src/lib.rs:7:1");
+    written.add(0, "violation", 0, &[("provided", Value::List(Vec::new()))]);
+    let story = Story::of_finding(&written.record(), 3, Some(&waited(Code::TestFails, 0)));
+    assert!(story.steps.iter().all(|step| !step.text.contains("for the rest of that term")));
+}
+
 /// Returns the story of a thread that waits forever. The test takes the thread's lock after an event of this `kind`.
 fn lock_after(kind: &'static str, notifies: bool) -> String {
     let mut written = Written::default();
