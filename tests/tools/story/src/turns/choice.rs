@@ -19,6 +19,9 @@ use crate::{Mark, MarkKind, Story};
 /// The most turns that are added only because they are the latest of their kind.
 const LATEST_TURNS_MAX: usize = 8;
 
+/// The serial number of the thread that runs the test.
+const TEST_THREAD: u32 = 0;
+
 /// The most shares of the decisive reaction that are examined.
 const SHARES_MAX: usize = 8;
 
@@ -201,11 +204,21 @@ impl<'a> Chooser<'a> {
     fn add_latest(&mut self, run: &Run<'a>) -> Option<()> {
         let leader = || run.wins().next_back()?.node;
         let server = run.server().or_else(leader).or_else(|| run.before.iter().find_map(|event| event.node))?;
+        // A log that is too large, or that lacks a command, may follow from a call that had no effect.
+        let call = match run.finding.code {
+            Code::LimitExceeded => run.events_of(server).rfind(is!(Compact { .. })).zip(Some(Relevance::Marked)),
+            Code::NoProgress => run.events_of(server).rfind(is!(Call { .. })).zip(Some(Relevance::Cited)),
+            _ => None,
+        };
+        if let Some((call, relevance)) = call.filter(|_| self.marked.is_none()) {
+            self.add(call, relevance);
+        }
         // The test's queries, such as `status`, are not work that the server has chosen to do.
         let trace = self.trace;
         let is_query = move |event: &Event<'a>| {
             let input = trace.input_behind(event);
-            input.is_some_and(|input| input.thread != event.thread && input.does(Put))
+            let is_of_test = event.thread == TEST_THREAD;
+            is_of_test || input.is_some_and(|input| input.thread != event.thread && input.does(Put))
         };
         let events = run.events_of(server).filter(move |event| !is_query(event));
         let effects =
