@@ -4,10 +4,10 @@ use std::path::Path;
 
 use plumbing::listing_request::Request;
 use plumbing::place::Place;
-use probed::debug_text::CUT;
+use probed::debug_text::{CUT, cut};
 use probed::protocol::{LinePlan, Search, Trace, probe_number};
 
-use crate::layout::{Table, next_step, seconds};
+use crate::layout::{Table, WIDTH, next_step, seconds};
 use crate::notes::{Length, Notes};
 use crate::probe::{Index, Kind, Probe};
 use crate::replay::Replay;
@@ -87,7 +87,8 @@ impl Line {
         if self.probes(source).next().is_some_and(|(first, _)| source.dropped.contains(&first)) {
             return Err(format!("the probe for {}:{listed} had to be left out; try a neighboring line", source.path));
         }
-        let mut text = format!("{}:{listed}  {}\n", source.path, source.line(listed).unwrap_or_default());
+        let mut text =
+            cut(&format!("{}:{listed}  {}", source.path, source.line(listed).unwrap_or_default()), WIDTH) + "\n";
         if named != listed {
             text += &format!("Line {named} continues this statement.\n");
         }

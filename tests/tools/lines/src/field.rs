@@ -7,6 +7,8 @@ use probed::protocol::{FieldPlan, FieldWrite, FieldWrites, Search};
 
 use crate::layout::{Table, counted, next_step, wrapped};
 use crate::notes::{Length, change_of};
+use crate::origins::elements::element_of;
+use crate::origins::steps::Steps;
 use crate::recorded::{Recorded, settle};
 use crate::replay::Replay;
 use crate::source::Sources;
@@ -66,16 +68,16 @@ fn table_of(recorded: &Recorded<'_>, writes: &FieldWrites) -> Table {
             let kinds = if writes.has_doubts { " writes or calls that may change it" } else { "" };
             table.add_gap(format!("{} more{kinds}", writes.changes.omitted));
         }
-        // A long value is known as a whole only in a turn that is kept.
-        if *is_doubtful || value.text.as_ref().is_some_and(|text| text.ends_with("..")) {
-            recorded.trace(point.turn);
-        }
+        // Only a turn that is kept shows which element it writes, and the whole of a long value.
+        let steps = recorded.trace(point.turn).map(|trace| Steps::new(recorded.sources, trace));
+        let element = steps.and_then(|steps| element_of(recorded, &steps, steps.spot_of(*point)?));
         let change = match change_of(value, length) {
             Some(change) if *is_doubtful => format!("{change} (perhaps unchanged)"),
             Some(change) => change,
             None if *is_doubtful => "may change it".to_owned(),
             None => "its value cannot be shown".to_owned(),
         };
+        let change = element.map_or(change.clone(), |element| format!("{change}  {element}"));
         table.add(point.at, actor, point.order, vec![recorded.sources.place_of_write(*point), change]);
     }
     table

@@ -9,6 +9,7 @@
 //! |---|---|
 //! | `source`, `probe` | Describe a source file and its probes |
 //! | `insertion` | Decides where the probes go |
+//! | `forms` | Describes how each expression gets its value |
 //! | `copy` | Writes the copy, and remembers the probes that do not compile |
 //! | `compilation`, `wrapper` | Build a program from the copy, with the listener of the package `probed` |
 //! | `replay` | Runs that program, with fewer probes if they change the run |
@@ -25,6 +26,7 @@ mod compilation;
 mod copy;
 mod executions;
 mod field;
+mod forms;
 mod insertion;
 mod layout;
 mod listing;

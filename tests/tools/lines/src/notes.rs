@@ -32,6 +32,8 @@ pub(crate) struct Notes {
     callee: Option<String>,
     results: Vec<String>,
     has_values: bool,
+    /// True if the line tests a condition or changes a value.
+    has_decision: bool,
     /// True if some of the line has run, so that further inputs would not be from before it.
     has_begun: bool,
     /// The position of the first result that is known only later.
@@ -77,6 +79,7 @@ impl Notes {
     pub(crate) fn add(&mut self, kind: &Kind, hit: &Hit, line: Option<usize>, length: Length) {
         let answer = if hit.holds == Some(true) { "yes" } else { "no" };
         let operand = |position: usize| hit.values.get(position).and_then(|value| value.text.as_deref());
+        self.has_decision |= hit.holds.is_some() || hit.values.iter().any(|it| matches!(it.former, Former::Other(_)));
         match kind {
             Kind::Function { .. } | Kind::Iteration { .. } => {}
             Kind::Closure { .. } => self.has_begun = true,
@@ -166,6 +169,11 @@ impl Notes {
     /// Returns the notes without the inputs and the callee, which are not worth a line of their own.
     pub(crate) fn results(&self) -> Self {
         Self { inputs: Vec::new(), callee: None, ..self.clone() }
+    }
+
+    /// Returns true if the results are worth a line of their own. A long value that the line only computes is not.
+    pub(crate) fn are_worth_a_line(&self) -> bool {
+        self.has_decision || self.results.iter().all(|result| result.chars().count() <= INPUT_CHARS_MAX)
     }
 
     /// Returns the notes as one line, which is empty if there are none.

@@ -38,11 +38,13 @@ pub(crate) enum Kind {
     },
     /// A statement, a match arm or an operand of `&&` or `||` begins. `lines` are its lines without those of nested
     /// steps. `remark` says what happens, for when the step shares its line with an earlier one. A step `is_routine` if it
-    /// only takes a lock, begins a `loop` or writes output.
+    /// only takes a lock, begins a `loop` or a `match` on a place, or writes output.
     Step {
         lines: Vec<usize>,
         remark: Option<String>,
         is_routine: bool,
+        /// True for an arm, whose guard or operation has run before the step begins.
+        is_arm: bool,
     },
     /// An iteration of a loop begins. The loop's last probe is `last`.
     Iteration {

@@ -5,9 +5,9 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
-use plumbing::listing_request::{Carrier, Input, Moment, Question, Request, Source, Turn};
+use plumbing::listing_request::{Carrier, Input, Question, Request, Source, Turn};
 use probed::protocol::{Ending, Recording, Search, Trace};
 
 use crate::replay::Replay;
@@ -17,6 +17,10 @@ use crate::source::Sources;
 const SOURCES_AHEAD: usize = 3;
 /// The most inputs of a turn whose sources are kept in that way.
 const INPUTS_AHEAD: usize = 4;
+/// A thread that has waited at most this often, as one for a single RPC has, is kept from its start.
+const SHORT_THREAD_WAITS: u32 = 5;
+/// Of any other thread, this many earlier turns are kept.
+const EARLIER_TURNS: u32 = 2;
 
 type Inputs<'r> = BTreeMap<Turn, Vec<&'r Input>>;
 
@@ -66,17 +70,28 @@ pub(crate) fn settle<T>(
 }
 
 /// Adds the turns from which `turns` probably take values: their senders, and the earlier turns of their threads.
-fn with_likely_sources(inputs: &Inputs<'_>, mut turns: BTreeSet<Turn>) -> BTreeSet<Turn> {
-    let mut latest = turns.clone();
+fn with_likely_sources(inputs: &Inputs<'_>, turns: BTreeSet<Turn>) -> BTreeSet<Turn> {
+    let mut all = turns.clone();
+    let mut latest = turns;
     for _ in 0..SOURCES_AHEAD {
-        let earlier = |turn: &Turn| [0, turn.waits.saturating_sub(1)].map(|waits| Turn { waits, ..*turn });
-        latest.extend(Vec::from_iter(latest.iter().flat_map(earlier)));
-        let own = latest.iter().filter_map(|turn| inputs.get(turn)).flat_map(|all| all.iter().rev().take(INPUTS_AHEAD));
-        let senders = BTreeSet::from_iter(own.filter_map(|input| Some(input.source.as_ref()?.moment.turn)));
-        turns.extend(latest.iter().chain(&senders));
-        latest = senders;
+        // The earlier turns of a loop have usually served other inputs.
+        let related =
+            latest.iter().flat_map(|turn| with_earlier(*turn).filter(move |it| it == turn || is_short(*turn)));
+        let own = related.filter_map(|turn| inputs.get(&turn)).flat_map(|all| all.iter().rev().take(INPUTS_AHEAD));
+        let senders = own.filter_map(|input| Some(input.source.as_ref()?.moment.turn));
+        latest = senders.filter(|turn| all.insert(*turn)).collect();
     }
-    turns
+    all.into_iter().flat_map(with_earlier).collect()
+}
+
+/// Returns `turn` and the turns of its thread that may have set its variables, in order.
+fn with_earlier(turn: Turn) -> impl DoubleEndedIterator<Item = Turn> {
+    let first = if is_short(turn) { 0 } else { turn.waits - EARLIER_TURNS };
+    (first..=turn.waits).map(move |waits| Turn { waits, ..turn })
+}
+
+fn is_short(turn: Turn) -> bool {
+    turn.waits <= SHORT_THREAD_WAITS
 }
 
 /// Adds the `traces` of a replay that has stopped early to `recording`. They replace any others of the same turns.
@@ -135,16 +150,22 @@ impl<'r> Recorded<'r> {
         earlier.last().copied().unwrap_or(0)..later.first().copied().unwrap_or(u64::MAX)
     }
 
-    /// Returns the source of the last value that `turn` has received after the event `after`, and up to `until`.
-    pub(crate) fn arrival(&self, turn: Turn, after: Option<u64>, until: u64) -> Option<&'r Source> {
-        let is_within = |input: &&&Input| after < Some(input.moment.event) && input.moment.event <= until;
-        let source = self.inputs_of(turn).iter().rfind(is_within)?.source.as_ref();
-        source.filter(|source| source.carrier != Carrier::Spawn)
+    /// Returns the traces of `turn` and of the kept turns right before it in its thread, in order.
+    pub(crate) fn history(&self, turn: Turn) -> Vec<&'r Trace> {
+        let kept = with_earlier(turn).rev().take_while(|it| *it == turn || self.is_kept(*it));
+        let mut traces = Vec::from_iter(kept.filter_map(|turn| self.trace(turn)));
+        traces.reverse();
+        traces
     }
 
-    pub(crate) fn takes_from_channel(&self, turn: Turn) -> bool {
-        let mut sources = self.inputs_of(turn).iter().filter_map(|input| input.source.as_ref());
-        sources.any(|source| source.carrier == Carrier::Channel)
+    /// Returns the sources of what one thread receives in these `turns`, at these `events`.
+    pub(crate) fn sources_in(
+        &self,
+        turns: RangeInclusive<Turn>,
+        events: RangeInclusive<u64>,
+    ) -> impl DoubleEndedIterator<Item = &'r Source> {
+        let inputs = self.inputs.range(turns).flat_map(|(_, inputs)| inputs);
+        inputs.filter(move |input| events.contains(&input.moment.event)).filter_map(|input| input.source.as_ref())
     }
 
     /// Returns the save that a copy of a server has started from.
@@ -158,16 +179,6 @@ impl<'r> Recorded<'r> {
         let earlier = self.inputs.range(Turn { waits: 0, node: None, ..turn }..=turn);
         let first = earlier.flat_map(|(_, inputs)| inputs).next()?;
         first.source.as_ref().filter(|source| source.carrier == Carrier::Spawn)
-    }
-
-    /// Returns the event at which the student's code has caused the sending at `moment`. The network may hold a request
-    /// back first. With `call_then`, a new thread sends it before it runs any of that code.
-    pub(crate) fn behind_sending(&self, moment: Moment) -> Moment {
-        let mut turns = (0..=moment.turn.waits).rev().map(|waits| Turn { waits, ..moment.turn });
-        match turns.find(|turn| self.trace(*turn).is_some() || !self.is_kept(*turn)) {
-            Some(turn) => Moment { turn, ..moment },
-            None => self.spawn(moment.turn).map_or(moment, |spawn| spawn.moment),
-        }
     }
 
     fn inputs_of(&self, turn: Turn) -> &'r [&'r Input] {

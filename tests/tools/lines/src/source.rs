@@ -8,6 +8,7 @@ use plumbing::build_output::normalized;
 use plumbing::place::Place;
 use probed::protocol::{Point, TypeDefinition, probe_number, probe_position};
 
+use crate::forms::Forms;
 use crate::insertion::{self, Edit};
 use crate::probe::{Index, Named, Probe};
 
@@ -23,6 +24,7 @@ pub(crate) struct Source {
     pub(crate) probes: Vec<Probe>,
     /// The types that the file defines, without the name of their crate.
     pub(crate) types: Vec<TypeDefinition>,
+    pub(crate) forms: Forms,
     edits: Vec<Edit>,
     /// Each line without its indentation and its trailing comment.
     lines: Vec<String>,
@@ -103,12 +105,13 @@ impl Source {
     /// Parses the `text` of the file with this position, and places its probes. Returns `None` if it cannot be parsed.
     pub(crate) fn new(position: usize, path: &str, text: &str) -> Option<Self> {
         let text = text.trim_start_matches('\u{feff}');
-        let insertion::Placed { probes, types, edits, lines } = insertion::place(position, text)?;
+        let insertion::Placed { probes, types, forms, edits, lines } = insertion::place(position, text)?;
         Some(Self {
             path: path.to_owned(),
             text: text.to_owned(),
             probes,
             types,
+            forms,
             edits,
             lines,
             dropped: BTreeSet::new(),

@@ -1,4 +1,4 @@
-//! Remembers what each thread has read in its latest turn, to find the values that have changed since.
+//! Remembers what each thread has read in its latest turns, to find the values that have changed since.
 
 use std::collections::BTreeMap;
 
@@ -23,14 +23,6 @@ impl LastReads {
             reads.remove(0);
         }
         reads.push((read, site.clone()));
-    }
-
-    /// Forgets the reads of the thread of `point`, if they are from an earlier turn.
-    pub(crate) fn note_hit(&mut self, point: Point) {
-        let is_earlier = |reads: &Vec<(Point, Site)>| reads[0].0.turn != point.turn && point.turn.copy == 0;
-        if self.0.get(&point.turn.thread).is_some_and(is_earlier) {
-            self.0.remove(&point.turn.thread);
-        }
     }
 
     pub(crate) fn forget(&mut self, thread: u32) {

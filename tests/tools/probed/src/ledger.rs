@@ -147,6 +147,9 @@ impl Candidate {
             Some(true) => Writer::Known { last: *point, since: *since },
             None if !is_final && site.text.whole().is_some() => Writer::Unchecked(*point),
             _ if site.is_local || written.is_local && written.fields.is_empty() => Writer::Variable(*point),
+            Some(false) if self.is_exact && site.text.whole().is_some_and(|text| text.ends_with(['}', ']'])) => {
+                Writer::Changed(*point)
+            }
             _ => Writer::Unknown,
         }
     }
@@ -178,7 +181,8 @@ impl Ledger {
         write.site.life == site.life && !objects.any(|object| is_displaced(object.path) || is_displaced(object.name))
     }
 
-    fn by_name(&self, site: &Site) -> Option<Candidate> {
+    /// Finds the last write of `site` by the names of its fields, which also works if its object has moved.
+    pub(crate) fn by_name(&self, site: &Site) -> Option<Candidate> {
         let literals = &self.lives.get(&site.life)?.literals;
         site.fields.iter().rev().enumerate().find_map(|(outward, (owner, field))| {
             let named = literals.get(owner.path)?.as_ref()?.get(field)?;
@@ -190,6 +194,13 @@ impl Ledger {
             let (_, write) = named.writes.iter().enumerate().find(is_meant)?;
             Some(Candidate { write: Arc::clone(write), is_exact })
         })
+    }
+
+    /// Returns the last write of `site` as a whole, if only some of its bytes have been written since.
+    pub(crate) fn last_whole_write(&self, site: &Site) -> Option<Point> {
+        let is_whole = |write: &&Arc<Write>| write.site.bytes == site.bytes && write.site.kind.path == site.kind.path;
+        let write = self.memory.overlapping(&site.bytes).map(|(_, entry)| &entry.0).find(is_whole)?;
+        (!site.is_local && self.is_in_place(write, site)).then_some(write.point)
     }
 
     /// Returns true if any write after the hit with this `order` has changed a part of `site`.

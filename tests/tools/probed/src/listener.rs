@@ -145,7 +145,9 @@ impl Listener {
             is_kept: is_in_plan || line.is_some(),
             has_variables,
         };
-        self.observer.last_reads.note_hit(visit.point);
+        if !visit.is_kept && copy == 0 && has_variables {
+            self.observer.last_reads.forget(thread); // Its reads in this turn are not observed.
+        }
         let meaning = &self.plan.probes[file][index];
         let mut hit = Hit { probe, order: self.hits, at: position.at, event: position.event, ..Hit::default() };
         match signal {

@@ -193,7 +193,7 @@ pub struct Recording {
     pub latest: Ends<Turn>,
     /// For each file, whether each of its probes was reached.
     pub reached: Vec<Vec<bool>>,
-    /// The values that have changed since the last turn of a thread has read them, if that turn is in the plan.
+    /// The values that have changed since a thread last read them, if the plan has all of its turns from then on.
     pub missed_changes: Vec<MissedChange>,
 }
 
@@ -211,7 +211,7 @@ pub enum Ending {
     Unfinished(String),
 }
 
-/// A write after which a thread that has read the value has not run any traced code.
+/// A write after which a thread that has read the value does not read it again.
 #[derive(Serialize, Deserialize)]
 pub struct MissedChange {
     /// The thread's last read.
@@ -312,6 +312,8 @@ pub enum Writer {
     Variable(Point),
     /// The value is in an element, and its collection has last changed as a whole here.
     Collection(Point),
+    /// The value has parts, and is set as a whole here. Some of them have changed since.
+    Changed(Point),
 }
 
 /// One value of one hit.
@@ -355,6 +357,20 @@ pub struct FieldWrite {
     pub value: Value,
     /// True if the value is too long or cannot be shown, so that a call may have left it as it was.
     pub is_doubtful: bool,
+}
+
+impl Writer {
+    /// Returns the write that has given the value, or that is the best clue to it.
+    pub fn point(self) -> Option<Point> {
+        match self {
+            Self::Unknown => None,
+            Self::Known { since: point, .. }
+            | Self::Unchecked(point)
+            | Self::Variable(point)
+            | Self::Collection(point)
+            | Self::Changed(point) => Some(point),
+        }
+    }
 }
 
 impl<T> Default for Ends<T> {

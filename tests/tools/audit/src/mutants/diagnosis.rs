@@ -82,7 +82,7 @@ fn decisive_part(listing: &str) -> String {
 
 /// Counts the rows for the values that a listing's lines have used, and those of them that can be followed.
 fn values_in(listing: &str) -> [usize; 2] {
-    let table = listing.lines().skip_while(|line| *line != "These lines used:").skip(1);
+    let table = listing.lines().skip_while(|line| !line.starts_with("These lines used")).skip(1);
     let rows = table.take_while(|line| line.starts_with(' '));
     let subjects = rows.clone().filter(|row| !row.starts_with("   "));
     [subjects.count(), rows.filter_map(table_row).count()]
@@ -103,7 +103,7 @@ mod tests {
     fn the_tables_are_not_part_of_the_decisive_reaction() {
         let decisive = "0.4 S3: thread `a` starts\n  a.rs:1  b\n0.4 S3: thread `c` starts\n> a.rs:2  d";
         let table =
-            "These lines used:\n  x = 1  #7  0.1 S3  a.rs:9  e\n         .. f\n  y = 2  has no known writer\nFolded";
+            "These lines used:\n  x = 1  #7  0.1 S3  a.rs:9  e\n         .. f\n  y = 2  has no known writer\nNever ran";
         let listing = format!("{decisive}\n\n{table}");
         assert_eq!((&*decisive_part(&listing), values_in(&listing)), (decisive, [2, 1]));
     }

@@ -4,9 +4,11 @@
 mod event_loops;
 mod limits;
 mod origins;
+mod values;
 
+use std::collections::BTreeSet;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use course::catalog::{Edit, ScratchCopy, make_edits};
@@ -74,6 +76,11 @@ impl Lab {
         let source = fs::read_to_string(self.folder.join(file)).unwrap();
         format!("{file}:{}", source.lines().position(|line| line.contains(code)).unwrap() + 1)
     }
+}
+
+/// Builds a solution with `changes`, passes it to `check`, and compares the result with a `snapshot`.
+fn with_bug(solution: &str, changes: &[[&str; 3]], check: impl FnOnce(&Lab) -> Output + Send, snapshot: &str) {
+    with_scratch_copy(|copy| check(&Lab::of(copy, solution, changes)).fits_width().matches_snapshot(snapshot));
 }
 
 fn edits(folder: &str, changes: &[[&str; 3]]) -> Vec<Edit> {
@@ -209,7 +216,7 @@ fn a_store_that_never_records_a_number_is_listed() {
             &[["store.rs", "        self.numbers.insert(command.clerk, command.number);\n", ""]],
         );
         let listing = lab.list_failure("unreliable_3a").has(&["if self.has_executed(command)", "no"]);
-        listing.has(&["match &command.operation"]).matches_snapshot("unrecorded-number");
+        listing.has(&["Operation::Append(value) =>"]).matches_snapshot("unrecorded-number");
     });
 }
 
@@ -276,7 +283,8 @@ fn a_passing_run_lists_a_call_and_a_line() {
         let length = call.text.lines().count();
         call.lacks("view.rs").matches_snapshot("call");
         assert!(
-            why("--lines --call 1 --verbose").lacks("Folded").lacks("building a copy").text.lines().count() > length
+            why("--lines --call 1 --verbose").lacks("--verbose adds").lacks("building a copy").text.lines().count()
+                > length
         );
 
         let commit = lab.place("raft/src/state.rs", "if by_majority > self.commit_index");
@@ -491,17 +499,18 @@ impl Lab {
         let why = |options: &str| self.run(&format!("why {test} --seed 0 {options}"));
         let word_after =
             |text: &str, words: &str| Some(text.split_once(words)?.1.split_whitespace().next()?.to_owned());
-        let mut listing = why("--lines --call 1");
-        if listing.code != 0 {
-            // The test makes no RPC, so follow the advice in the errors to some line.
-            let file = word_after(&why("--line none.rs:1").errors, "such as ").unwrap();
-            let line = word_after(&why(&format!("--line {file}:1")).errors, "the nearest is line ").unwrap();
-            listing = why(&format!("--line {file}:{line}"));
-        }
-        // The listing of a call stops early, but that of a field compares the whole run.
-        for listing in [&listing, &why("--field none --lines")] {
-            assert!(listing.code == 0 && !listing.errors.contains("this run"), "{test}");
-        }
+        // The listing of a line compares the whole run, whereas that of a call stops early.
+        let advised = word_after(&why("--line none.rs:1").errors, "such as ").unwrap();
+        let folder = Path::new(&advised).parent().unwrap();
+        let files =
+            BTreeSet::from_iter(fs::read_dir(self.folder.join(folder)).unwrap().map(|it| it.unwrap().file_name()));
+        let place = files.iter().map(|file| folder.join(file).display().to_string()).find_map(|file| {
+            Some(format!("{file}:{}", word_after(&why(&format!("--line {file}:1")).errors, "the nearest is line ")?))
+        });
+        let listing = why(&format!("--line {}", place.unwrap()));
+        assert!(listing.code == 0 && !listing.errors.contains("this run"), "{test}");
+        let call = why("--lines --call 1");
+        assert!(!call.errors.contains("with probes, this run") && !call.errors.contains("changes this run"), "{test}");
         if let Some((_, counts)) = listing.errors.split_once("rejects ") {
             let numbers = Vec::from_iter(counts.split(' ').filter_map(|word| word.parse::<usize>().ok()));
             assert!(numbers[0] * 20 <= numbers[1], "{test}: {counts}");

@@ -6,6 +6,7 @@ use syn::{Block, Expr, ExprBinary, ExprIf, ExprMatch, ExprWhile, Pat, UnOp};
 use super::places::{self, Reading};
 use super::statements::start_of;
 use super::variables::{self, is_assignment, is_comparison, is_lazy};
+use super::writes::is_changing;
 use super::{Code, Edit, Inserter, PROBES};
 use crate::probe::{Index, Kind, Outcome, Role, Showing};
 
@@ -44,6 +45,10 @@ impl Inserter<'_> {
                 self.insert(operand.bytes.end, ")", probe);
             }
             Expr::Struct(literal) => self.struct_literal(literal),
+            Expr::MethodCall(call) if is_changing(call) && is_field_of_guard(&call.receiver) => {
+                self.written_once(&self.code_of(expression), &call.receiver, ["(", ")"]);
+                self.arguments(&call.args);
+            }
             Expr::MethodCall(call) => self.with_change(expression, |this| {
                 this.place_operand(&call.receiver);
                 this.arguments(&call.args);
@@ -156,7 +161,7 @@ impl Inserter<'_> {
                 if right.first_line == Code::of(&binary.left).last_line {
                     return self.condition_with_inputs(&binary.right, false);
                 }
-                let kind = Kind::Step { lines: Vec::new(), remark: None, is_routine: false };
+                let kind = Kind::Step { lines: Vec::new(), remark: None, is_routine: false, is_arm: false };
                 let step = self.precede(kind, &right, right.bytes.start);
                 self.condition_with_inputs(&binary.right, false);
                 self.claim_lines(step);
@@ -290,4 +295,10 @@ fn is_behind_guard(expression: &Expr) -> bool {
         Expr::MethodCall(call) => ["lock", "read", "borrow", "get"].iter().any(|name| call.method == name),
         _ => false,
     }
+}
+
+/// Returns true for a field that is reached through the guard of a `Mutex`, which can lend it for a change.
+fn is_field_of_guard(expression: &Expr) -> bool {
+    let Expr::Field(field) = expression else { return false };
+    is_field_of_guard(&field.base) || matches!(&*field.base, Expr::MethodCall(_)) && variables::is_routine(&field.base)
 }

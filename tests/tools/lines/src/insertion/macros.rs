@@ -1,6 +1,6 @@
 //! Probes the arms of `select!` and the condition of `assert!`. The arguments of other macros may not be expressions.
 
-use proc_macro2::TokenTree;
+use proc_macro2::{TokenStream, TokenTree};
 use syn::parse::ParseStream;
 use syn::punctuated::Punctuated;
 use syn::{Expr, Macro, Pat, Token, token};
@@ -8,10 +8,12 @@ use syn::{Expr, Macro, Pat, Token, token};
 use super::{Code, Inserter};
 
 /// An arm such as `recv(replies) -> reply => body`.
-struct SelectArm {
+pub(crate) struct SelectArm {
     header: Code,
-    pattern: Option<Pat>,
-    body: Expr,
+    /// The call with which the header begins, or `default`.
+    pub(crate) operation: Expr,
+    pub(crate) pattern: Option<Pat>,
+    pub(crate) body: Expr,
 }
 
 impl Inserter<'_> {
@@ -34,10 +36,15 @@ impl Inserter<'_> {
     }
 }
 
-fn select_arms(input: ParseStream<'_>) -> syn::Result<Vec<SelectArm>> {
+pub(crate) fn select_arms(input: ParseStream<'_>) -> syn::Result<Vec<SelectArm>> {
     let mut arms = Vec::new();
     while !input.is_empty() {
-        let mut header = Code::of(&input.parse::<TokenTree>()?);
+        let mut tokens = TokenStream::from(input.parse::<TokenTree>()?);
+        if input.peek(token::Paren) {
+            tokens.extend([input.parse::<TokenTree>()?]);
+        }
+        let operation: Expr = syn::parse2(tokens)?;
+        let mut header = Code::of(&operation);
         let mut pattern = None;
         while !input.peek(Token![=>]) {
             let last = if input.parse::<Option<Token![->]>>()?.is_some() {
@@ -51,7 +58,7 @@ fn select_arms(input: ParseStream<'_>) -> syn::Result<Vec<SelectArm>> {
         // As in a `match`, a block ends the arm even without a comma.
         let body = if input.peek(token::Brace) { Expr::Block(input.parse()?) } else { input.parse()? };
         input.parse::<Option<Token![,]>>()?;
-        arms.push(SelectArm { header, pattern, body });
+        arms.push(SelectArm { header, operation, pattern, body });
     }
     Ok(arms)
 }

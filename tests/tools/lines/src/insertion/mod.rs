@@ -35,8 +35,11 @@ use proc_macro2::TokenStream;
 use syn::spanned::Spanned;
 use syn::visit::Visit;
 
+pub(crate) use self::macros::{SelectArm, select_arms};
+pub(crate) use self::places::name_of;
 use self::places::{Reading, Variable};
 use self::tokens::Tokens;
+use crate::forms::Forms;
 use crate::probe::{Index, Kind, Probe, Role};
 
 /// The module that the probes call.
@@ -54,6 +57,7 @@ pub(crate) struct Edit {
 pub(crate) struct Placed {
     pub(crate) probes: Vec<Probe>,
     pub(crate) types: Vec<TypeDefinition>,
+    pub(crate) forms: Forms,
     /// The edits, in the order of the text.
     pub(crate) edits: Vec<Edit>,
     /// Each line without its indentation and its trailing comment.
@@ -75,7 +79,7 @@ pub(crate) fn place(position: usize, text: &str) -> Option<Placed> {
     // The sort is stable, so edits at the same position stay nested as they were made.
     inserter.edits.sort_by_key(|edit| edit.replaced.start);
     let Inserter { tokens, probes, types, edits, .. } = inserter;
-    Some(Placed { lines: tokens.trimmed_lines(text), probes, types, edits })
+    Some(Placed { lines: tokens.trimmed_lines(text), forms: Forms::of(&file), probes, types, edits })
 }
 
 /// Walks through a file in the order of its text.

@@ -83,7 +83,7 @@ fn print(place: &str) -> String {
     format!("{PROBES}::value(&{place}).print(__printer); ")
 }
 
-fn name_of(member: &Member) -> String {
+pub(crate) fn name_of(member: &Member) -> String {
     match member {
         Member::Named(name) => name.to_string(),
         Member::Unnamed(position) => position.index.to_string(),

@@ -154,7 +154,11 @@ impl Inserter<'_> {
         let remark = is_on_shared_line.then(|| format!("takes `{}`", self.one_line(header)));
         self.nested(|this| {
             this.branch(body, is_result, |this, start| {
-                let step = this.report(start, Kind::Step { lines: Vec::new(), remark, is_routine: false }, header);
+                let step = this.report(
+                    start,
+                    Kind::Step { lines: Vec::new(), remark, is_routine: false, is_arm: true },
+                    header,
+                );
                 this.claim_lines(step);
                 let bindings = this.bind(pattern, source);
                 this.report_values(start, Role::Locals, bindings, header);
@@ -211,7 +215,7 @@ impl Inserter<'_> {
 
     /// Reports that a statement begins, and what it reads.
     fn begin_step(&mut self, code: &Code, remark: Option<&str>, is_routine: bool, inputs: Reading) -> Index {
-        let kind = Kind::Step { lines: Vec::new(), remark: remark.map(str::to_owned), is_routine };
+        let kind = Kind::Step { lines: Vec::new(), remark: remark.map(str::to_owned), is_routine, is_arm: false };
         let step = self.report(code.bytes.start, kind, code);
         let start = Code { bytes: code.bytes.start..code.bytes.start, first_line: self.probes[step].line, ..*code };
         self.report_values(code.bytes.start, Role::Inputs, inputs, &start);
@@ -222,7 +226,12 @@ impl Inserter<'_> {
         let value = local.init.as_ref().map(|init| &*init.expr);
         let otherwise = local.init.as_ref().and_then(|init| init.diverge.as_ref());
         let inputs = value.map(|value| self.inputs(value, Some(&local.pat))).unwrap_or_default();
-        let step = self.begin_step(code, None, value.is_some_and(variables::is_routine), inputs);
+        let step = self.begin_step(
+            code,
+            None,
+            value.is_some_and(|it| !matches!(it, Expr::Match(_)) && variables::is_routine(it)),
+            inputs,
+        );
         if let Some(value) = value {
             self.with_loans(code, value, Ending::Bound, Box::new(|this| this.expression(value, false)));
         }

@@ -1,5 +1,6 @@
 //! Finds the variables and fields that a probe can read without running any of the program's logic.
 
+use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{BinOp, Block, Expr, FnArg, Pat, Signature, Type, UnOp};
 
@@ -167,11 +168,17 @@ pub(super) fn is_reborrow(expression: &Expr) -> bool {
     matches!(&*reference.expr, Expr::Unary(unary) if matches!(*unary.expr, Expr::Path(_)))
 }
 
-/// Returns true if a statement with this main `expression` only takes a lock, defines a closure, or begins a `loop`.
+/// Returns true if a statement with this main `expression` only takes a lock, defines a closure, or begins a
+/// `loop` or a `match` on a place.
 pub(super) fn is_routine(expression: &Expr) -> bool {
     match expression {
         Expr::MethodCall(call) if call.method == "unwrap" || call.method == "expect" => is_routine(&call.receiver),
         Expr::MethodCall(call) => call.method == "lock" && call.args.is_empty(),
+        Expr::Match(choice) => {
+            let place = if let Expr::Reference(reference) = &*choice.expr { &reference.expr } else { &choice.expr };
+            let is_below = |arm: &syn::Arm| arm.span().start().line > choice.match_token.span.start().line;
+            can_be_read_again(place) && choice.arms.first().is_some_and(is_below)
+        }
         _ => is_reborrow(expression) || matches!(expression, Expr::Loop(_) | Expr::Closure(_)),
     }
 }

@@ -67,12 +67,7 @@ impl Inserter<'_> {
     /// Probes an assignment whose target calls a function, or is a pattern.
     fn assignment_once(&mut self, code: &Code, target: &Expr, value: &Expr) {
         if matches!(target, Expr::Field(_) | Expr::Index(_) | Expr::Unary(_) | Expr::Paren(_)) {
-            let reading = self.passing(target, code);
-            let owners = reading.owners();
-            let (probe, number) = self.add(Kind::Values { role: Role::State, values: reading.values }, code);
-            self.insert(code.bytes.start, format!(" *{PROBES}::writing({number}, {owners}, &mut ("), probe);
-            self.place_operand(target);
-            self.insert(Code::of(target).bytes.end, format!("), {})", places::printing_closure()), probe);
+            self.written_once(code, target, ["", ""]);
             return self.expression(value, false);
         }
         let function = self.scope().function;
@@ -86,6 +81,16 @@ impl Inserter<'_> {
             self.report_values(code.bytes.end, role, reading, code);
         }
         self.insert(code.bytes.end, "}", function);
+    }
+
+    /// Probes the change of a `target` that cannot be read again, with which `code` begins.
+    pub(super) fn written_once(&mut self, code: &Code, target: &Expr, [open, close]: [&str; 2]) {
+        let reading = self.passing(target, code);
+        let owners = reading.owners();
+        let (probe, number) = self.add(Kind::Values { role: Role::State, values: reading.values }, code);
+        self.insert(code.bytes.start, format!(" {open}*{PROBES}::writing({number}, {owners}, &mut ("), probe);
+        self.place_operand(target);
+        self.insert(Code::of(target).bytes.end, format!("), {}){close}", places::printing_closure()), probe);
     }
 
     pub(super) fn struct_literal(&mut self, literal: &ExprStruct) {
@@ -261,7 +266,7 @@ fn ends_its_loans(expression: &Expr) -> bool {
     }
 }
 
-fn is_changing(call: &syn::ExprMethodCall) -> bool {
+pub(super) fn is_changing(call: &syn::ExprMethodCall) -> bool {
     let name = call.method.to_string();
     // With other arguments, these two are methods of iterators and strings.
     let is_exchange = matches!((&*name, call.args.len()), ("take", 0) | ("take_if" | "replace", 1));

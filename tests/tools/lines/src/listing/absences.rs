@@ -10,43 +10,39 @@ use probed::protocol::Ending;
 use super::Examined;
 use super::rows::Row;
 use super::table::{Entry, subject};
+use crate::layout::{WIDTH, seconds};
 use crate::notes::Length;
 use crate::origins::reads::Execution;
-use crate::origins::steps::Steps;
 use crate::probe::{Kind, Probe};
 use crate::recorded::Recorded;
 
-/// The most changes and the most branches that are named.
+/// The most changes that are named.
 const CHANGES_MAX: usize = 3;
-const BRANCHES_MAX: usize = 3;
 const CODE_CHARS_MAX: usize = 32;
 
-/// Returns the title and the rows for the first of the cited `turns` whose thread has missed a change. Only the server of
-/// the first turn counts.
+/// Returns the title and the rows for the first of the cited `turns` whose thread has missed a change. Only the server and
+/// the crate of the first turn count.
 pub(super) fn missed_changes<'a, 'r: 'a>(
     recorded: &Recorded<'_>,
     turns: impl Iterator<Item = &'a Examined<'r>> + Clone,
     length: Length,
 ) -> Option<(String, Vec<Entry>)> {
-    let node = turns.clone().next()?.steps.turn().node;
-    let mut cited = turns.filter(|turn| turn.relevance >= Relevance::Cited && turn.steps.turn().node == node);
+    let owner = |turn: &Examined<'r>| (turn.steps.turn().node, turn.steps.crate_of(0));
+    let first = owner(turns.clone().next().filter(|_| recorded.recording.ending == Ending::Same)?);
+    let mut cited = turns.filter(|turn| turn.relevance >= Relevance::Cited && owner(turn) == first);
     cited.find_map(|Examined { steps, .. }| {
-        let entries = Some(changes_after(recorded, steps, length)).filter(|entries| !entries.is_empty())?;
-        Some((format!("`{}` ran no further line, although these writes followed", steps.trace.actor.thread), entries))
+        let thread = steps.turn().thread;
+        let changes = recorded.recording.missed_changes.iter().rev().filter(|it| it.read.turn.thread == thread);
+        let entries = changes.filter_map(|change| {
+            let subject = subject(&recorded.sources.written(change.read)?.label, &change.text, length);
+            let target = Ok(Execution::of_write(recorded.sources, change.write));
+            Some(Entry { subject, target, description: None, remark: None })
+        });
+        let entries = Some(Vec::from_iter(entries.take(CHANGES_MAX))).filter(|entries| !entries.is_empty())?;
+        let last = recorded.recording.traces.iter().rfind(|it| it.turn.copy == 0 && it.turn.thread == thread)?;
+        let (name, at) = (&last.actor.thread, seconds(last.hits.iter().next_back()?.at));
+        Some((format!("`{name}` runs no line after {at}, and never reads these changes"), entries))
     })
-}
-
-/// Returns the writes that have changed what the last turn of a waiting thread has read, the latest read first.
-fn changes_after(recorded: &Recorded<'_>, steps: &Steps<'_>, length: Length) -> Vec<Entry> {
-    let is_whole_run = recorded.recording.ending == Ending::Same;
-    let changes =
-        recorded.recording.missed_changes.iter().rev().filter(|it| is_whole_run && it.read.turn == steps.turn());
-    let entries = changes.filter_map(|change| {
-        let label = &steps.named(steps.spot_of(change.read)?)?.label;
-        let target = Ok(Execution::of_write(recorded.sources, change.write));
-        Some(Entry { subject: subject(label, &change.text, length), target, description: None, remark: None })
-    });
-    entries.take(CHANGES_MAX).collect()
 }
 
 /// Names the branches that never ran in the functions of the `listed` turns, beginning with the marked function.
@@ -67,7 +63,7 @@ pub(super) fn unreached_branches(recorded: &Recorded<'_>, listed: &[Examined<'_>
     let functions = functions.filter(|function| known.insert(*function));
     let branches =
         functions.flat_map(|(file, function)| unreached_in(recorded, file, function).map(move |it| (file, it)));
-    let mut names = Vec::from_iter(branches.map(|(file, Probe { code, line, .. })| {
+    let names = Vec::from_iter(branches.map(|(file, Probe { code, line, .. })| {
         let source = &sources.0[file];
         let code = source.text[code.clone()].lines().next().unwrap_or_default();
         format!(
@@ -76,12 +72,12 @@ pub(super) fn unreached_branches(recorded: &Recorded<'_>, listed: &[Examined<'_>
             sources.short_name(source)
         )
     }));
-    if names.len() > BRANCHES_MAX && !recorded.request.is_verbose {
-        let others = names.drain(BRANCHES_MAX..).count();
-        names.push(format!("and {others} more"));
-    }
-    (!names.is_empty() && recorded.recording.ending == Ending::Same)
-        .then(|| format!("Never ran in this run: {}.", names.join(", ")))
+    let sentence = |count: usize| {
+        let others = (count < names.len()).then(|| format!(", and {} more", names.len() - count));
+        format!("Never reached by traced code: {}{}.", names[..count].join(", "), others.unwrap_or_default())
+    };
+    let fits = |sentence: &String| recorded.request.is_verbose || sentence.chars().count() <= WIDTH;
+    (1..=names.len()).rev().map(sentence).find(fits).filter(|_| recorded.recording.ending == Ending::Same)
 }
 
 /// Returns the first statement of each stretch of `function` that never ran.

@@ -9,9 +9,8 @@ use probed::protocol::{Trace, Writer};
 
 use super::handler::{self, Handler};
 use super::tree::changes_state;
-use crate::origins::links::Links;
 use crate::origins::steps::{Spot, Steps};
-use crate::probe::Kind;
+use crate::probe::{Kind, Role};
 use crate::recorded::Recorded;
 use crate::source::file_number;
 
@@ -47,6 +46,10 @@ pub(super) struct Decision {
     pub(super) roots: Vec<Spot>,
     /// The order of the first hit after the marked statement, if nothing that follows can have caused the failure.
     pub(super) cut: Option<u64>,
+    /// True if the marked statement changes no state, and at most sets variables.
+    is_idle: bool,
+    /// True if the reader has chosen the marked line.
+    pub(super) is_asked_for: bool,
     /// In an endless loop, the hits that begin the iterations that are shown, and the first hit that is not shown.
     pub(super) iterations: Vec<usize>,
     pub(super) end: Option<usize>,
@@ -139,7 +142,14 @@ impl Decision {
             |(hit, _): &(usize, usize)| steps.end_of_statement(*hit) == steps.hits.len() && !is_panic(recorded);
         match marked {
             Some((hit, line)) if !is_waiting(&(hit, line)) || matches!(recorded.request.question, Question::At(_)) => {
-                Self::at(steps, hit, line)
+                let is_asked_for = matches!(recorded.request.question, Question::At(_));
+                let mut decision = Self { is_asked_for, ..Self::at(steps, hit, line) };
+                // A report that marks such a statement only says where the work begins.
+                if decision.is_idle && matches!(recorded.request.question, Question::Failure(_)) {
+                    decision.roots.extend(work_of(steps, own_work));
+                    decision.cut = None;
+                }
+                decision
             }
             _ => Self { mark: marked, roots: work_of(steps, own_work), ..Self::default() },
         }
@@ -147,16 +157,13 @@ impl Decision {
 
     /// Marks the condition that keeps a stalled thread idle. It is the first that depends on a value from the turn in which
     /// the thread last acted, or else the last one.
-    pub(super) fn of_idle_thread(links: Links<'_, '_>, choice: &Choice) -> Self {
-        let steps = links.steps;
+    pub(super) fn of_idle_thread(steps: &Steps<'_>, choice: &Choice) -> Self {
         let last_act = choice.turns.iter().find(|it| it.relevance == Relevance::Marked).map(|it| it.moment.turn);
-        let is_from_last_act = |spot: &Spot| {
-            let writer = steps.hits[spot.hit].values.get(spot.value).map(|value| value.writer);
-            matches!(writer, Some(Writer::Known { since, .. }) if Some(since.turn) == last_act)
-        };
+        let is_from_last_act =
+            |spot: &Spot| matches!(steps.writer(*spot), Writer::Known { since, .. } if Some(since.turn) == last_act);
         let mut conditions = (0..steps.hits.len()).filter(|hit| steps.is_condition(*hit));
         let mut latest = conditions.clone().skip(conditions.clone().count().saturating_sub(2 * ROOTS_MAX));
-        let idling = latest.find(|hit| links.walk(&[Spot::of(*hit)], |_| true).iter().any(is_from_last_act));
+        let idling = latest.find(|hit| steps.walk(&[Spot::of(*hit)], |_| true).iter().any(is_from_last_act));
         let decision = idling.or(conditions.next_back()).map(|hit| Self::at(steps, hit, steps.probe(hit).line));
         Self { cut: None, ..decision.unwrap_or_default() }
     }
@@ -183,10 +190,15 @@ impl Decision {
         let changes = (statement..end).filter(|hit| changes_state(steps.sources, steps.hits[*hit])).take(ROOTS_MAX);
         let mut roots = Vec::from_iter(steps.spots(hit).chain(changes.clone().map(|change| target_of(steps, change))));
         roots.push(Spot::of(statement));
+        let has_changes = changes.clone().next().is_some();
         roots.extend(changes.chain([statement]).flat_map(|hit| steps.leading_to(hit)).map(Spot::of));
         // The branch that a condition has chosen is a part of its decision.
-        let cut = steps.hits.get(end).filter(|_| !steps.is_condition(hit)).map(|next| next.order);
-        Self { mark: Some((hit, line)), roots, cut, ..Self::default() }
+        let next = steps.hits.get(end).filter(|_| !steps.is_condition(hit));
+        let binds =
+            (statement..end).any(|it| steps.call_of(it) == steps.call_of(hit) && steps.role(it) == Some(Role::Locals));
+        let is_idle = !has_changes && next.is_some_and(|next| binds || next.event == steps.hits[statement].event);
+        let cut = next.map(|next| next.order);
+        Self { mark: Some((hit, line)), roots, cut, is_idle, ..Self::default() }
     }
 
     /// The endless loop is the outermost one that still repeats at the end of the turn.
@@ -276,9 +288,11 @@ pub(super) fn own_work(recorded: &Recorded<'_>, candidate: &Candidate<'_>, steps
         .collect()
 }
 
-/// Returns the last conditions and changes among the hits that are `meant`. Any of them may decide if no line is known to.
+/// Returns the last conditions, changes and sends among the hits that are `meant`. Any of them may decide if no line is known to.
 fn work_of(steps: &Steps<'_>, meant: &[bool]) -> Vec<Spot> {
-    let may_decide = |hit: &usize| steps.is_condition(*hit) || changes_state(steps.sources, steps.hits[*hit]);
+    let sends = |hit: usize| steps.is_step(hit) && steps.calls_of(hit).any(|call| call.name == "send");
+    let may_decide =
+        |&hit: &usize| steps.is_condition(hit) || changes_state(steps.sources, steps.hits[hit]) || sends(hit);
     let hits = (0..meant.len()).rev().filter(|hit| meant[*hit]).filter(may_decide);
     hits.take(ROOTS_MAX).map(|hit| target_of(steps, hit)).collect()
 }

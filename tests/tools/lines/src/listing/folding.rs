@@ -9,7 +9,7 @@ use std::ops::Range;
 use probed::protocol::Hit;
 
 use super::tree::{Group, Node};
-use crate::probe::Kind;
+use crate::probe::{Kind, Role};
 use crate::source::{Sources, file_number};
 
 /// Lines, each with its file and with the result of a condition on it.
@@ -72,10 +72,9 @@ impl Folding<'_> {
     /// Returns true if `group` is finished and has events of its own, but nothing for which the turn is listed.
     pub(super) fn is_other_work(&self, group: &Group<'_>) -> bool {
         let has_events = group.last_event.is_some_and(|last| last != group.first.event);
-        has_events
-            && !self.focus.share.contains(&group.first.event)
-            && !self.is_chosen(group)
-            && !has_any(group, &self.focus.deciding)
+        let Range { start, end } = self.focus.share;
+        let is_in_share = group.first.event < end && group.last_event.is_some_and(|last| start <= last);
+        has_events && !is_in_share && !self.is_chosen(group) && !has_any(group, &self.focus.deciding)
     }
 
     /// Returns true if the turn ends in `iteration`, which changes nothing.
@@ -114,9 +113,13 @@ impl Folding<'_> {
     fn is_eligible(&self, call: &Group<'_>) -> bool {
         let is_closure = matches!(self.sources.probe(call.first.probe).kind, Kind::Closure { .. });
         let decides = has_any(call, &self.focus.deciding) && (call.computes || call.has_effect);
+        // A function that neither tests, returns nor changes anything may lack a statement.
+        let is_plain = |node: &Node<'_>| matches!(node, Node::Hit(hit) if hit.holds.is_none() && !matches!(self.sources.probe(hit.probe).values(), Some((Role::Result, _))));
+        let is_useless = !call.assigns && call.last_event == Some(call.first.event) && call.nodes.iter().all(is_plain);
         match self.helpers {
             // A service's call into Raft matters only if the failure is about Raft.
             _ if call.leaves_crate => decides,
+            _ if is_useless && call.has_effect => true,
             Helpers::All | Helpers::Computing => is_closure || call.has_effect || call.computes,
             Helpers::Changing => is_closure || decides || call.assigns,
             Helpers::Deciding => is_closure || decides && !call.is_detail,

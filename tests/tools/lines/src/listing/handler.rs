@@ -30,7 +30,7 @@ pub(super) fn of(steps: &Steps<'_>, choice: &Choice, candidate: &Candidate<'_>) 
     };
 
     let marked = choice.mark.as_deref().filter(|mark| *mark != dispatcher).and_then(|mark| statements_at(mark).next());
-    let mut hits = match marked.and_then(|statement| call_around(steps, statement)) {
+    let mut hits = match marked.and_then(|statement| steps.entry_of(steps.call_of(statement))) {
         Some(entry) => extent(steps, entry),
         None => {
             // The work is in the statement that takes the lock or the message, or else it follows that statement.
@@ -54,7 +54,7 @@ pub(super) fn skipping_conditions(steps: &Steps<'_>, choice: &Choice, own_work: 
     let (file, line) = steps.sources.locate(choice.skipped.as_deref()?)?;
     let probes = &steps.sources.0[file].probes;
     let function = &probes[probes.iter().find(|probe| probe.is_step_on(line))?.function];
-    let is_entry = |hit: &usize| own_work[*hit] && enters(steps, *hit) && ptr::eq(steps.probe(*hit), function);
+    let is_entry = |hit: &usize| own_work[*hit] && steps.enters(*hit) && ptr::eq(steps.probe(*hit), function);
     let call = extent(steps, (0..steps.hits.len()).rfind(is_entry)?);
 
     let is_own = |hit: &usize| steps.call_of(*hit) == steps.call_of(call.start);
@@ -77,24 +77,14 @@ pub(super) fn is_statement_at(steps: &Steps<'_>, hit: usize, (file, line): (usiz
     steps.probe(hit).is_step_on(line) && file_number(steps.hits[hit].probe) == file
 }
 
-/// Returns the hit that enters the call which contains `hit`, unless the turn begins inside that call.
-fn call_around(steps: &Steps<'_>, hit: usize) -> Option<usize> {
-    (0..hit).find(|earlier| steps.call_of(*earlier) == steps.call_of(hit)).filter(|first| enters(steps, *first))
-}
-
-fn enters(steps: &Steps<'_>, hit: usize) -> bool {
-    steps.probe(hit).kind.is_call() && !steps.hits[hit].is_return
-}
-
 /// Returns the hits of the call that begins at `entry`, with those of the calls inside it.
 fn extent(steps: &Steps<'_>, entry: usize) -> Range<usize> {
-    let returns = |hit: &usize| steps.hits[*hit].is_return && steps.call_of(*hit) == steps.call_of(entry);
-    entry..(entry..steps.hits.len()).find(returns).unwrap_or(steps.hits.len())
+    entry..steps.return_of(entry).unwrap_or(steps.hits.len())
 }
 
 /// Returns the outermost call among `hits` that has the most hits.
 fn largest_call(steps: &Steps<'_>, hits: Range<usize>) -> Option<Range<usize>> {
-    let next_call = |from: usize| (from..hits.end).find(|hit| enters(steps, *hit)).map(|entry| extent(steps, entry));
+    let next_call = |from: usize| (from..hits.end).find(|hit| steps.enters(*hit)).map(|entry| extent(steps, entry));
     std::iter::successors(next_call(hits.start), |call| next_call(call.end)).max_by_key(ExactSizeIterator::len)
 }
 

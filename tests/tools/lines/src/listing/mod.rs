@@ -6,6 +6,7 @@
 //! | `handler.rs` | Finds the function that does the work, if the marked line only dispatches |
 //! | `tree.rs` | Groups a turn's hits into calls and iterations |
 //! | `rows.rs`, `folding.rs` | Turn those into rows, and fold what would only repeat or distract |
+//! | `passing.rs` | Removes the rows that only pass something on |
 //! | `sections.rs` | Fits the rows of a turn into their room |
 //! | `text.rs` | Formats them |
 //! | `table.rs` | Formats the values and the other turns that the reader can follow |
@@ -17,12 +18,14 @@ mod decisive;
 mod folding;
 mod handler;
 pub(crate) mod outline;
+mod passing;
 pub(crate) mod rows;
 mod sections;
 mod table;
 mod text;
 mod tree;
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use plumbing::listing_request::{Choice, Question, Relevance, Request, Turn};
@@ -30,16 +33,15 @@ use probed::protocol::Search;
 
 use self::decisive::{Candidate, Decision};
 use self::rows::{Content, Row};
-use self::sections::Section;
+use self::sections::{SCREEN_ROWS, Section};
 use self::table::Entry;
 use self::text::{Part, Printer};
 use crate::layout::{counted, next_step, wrapped};
 use crate::notes::Length;
-use crate::origins::links::Links;
 use crate::origins::reads::{Execution, Read};
 use crate::origins::steps::{Spot, Steps};
 use crate::origins::used::Used;
-use crate::probe::Kind;
+use crate::probe::{Kind, Role};
 use crate::recorded::{Recorded, settle};
 use crate::replay::Replay;
 use crate::source::Sources;
@@ -48,9 +50,15 @@ use crate::source::Sources;
 const OTHER_SHARES_MAX: usize = 2;
 /// The most lines of the decisive reaction with those turns. A turn that does not fit gets a row in a table instead.
 const REACTION_ROWS_MAX: usize = 50;
-/// The most rows for the values that the lines have used, and for the report's other turns.
-const VALUES_MAX: usize = 8;
-const OTHER_TURNS_MAX: usize = 4;
+/// A reaction with at most this many rows is followed by another turn, if both fit on a screen.
+const SHORT_REACTION_ROWS: usize = 8;
+/// The tables get the lines that the reaction leaves of this many, within the following limits.
+const LINES_WANTED: usize = 35;
+/// The fewest and the most rows for the values that the lines have used, and for the report's other turns.
+const VALUE_ROWS: (usize, usize) = (4, 8);
+const TURN_ROWS: (usize, usize) = (1, 6);
+/// The lines for the titles of the tables, and for the sentences below them.
+const FRAME_LINES: usize = 5;
 
 pub(crate) struct Lister<'l, 'r> {
     recorded: &'l Recorded<'r>,
@@ -101,18 +109,22 @@ struct Examined<'r> {
     steps: Steps<'r>,
     /// The values, conditions and statements that decide.
     roots: Vec<Spot>,
+    /// The marked condition or statement.
+    mark: Option<usize>,
     /// For each hit, whether the turn is listed for it.
     own_work: Vec<bool>,
     relevance: Relevance,
 }
 
 impl Examined<'_> {
-    /// Returns false if the turn only passes a value on: it neither compares anything nor changes the state.
+    /// Returns false if the turn only passes a value on: it neither compares anything nor writes to the state.
     fn decides(&self) -> bool {
         let mut own = (0..self.steps.hits.len()).filter(|hit| self.own_work[*hit]);
-        let compares = own.any(|hit| matches!(self.steps.probe(hit).kind, Kind::Comparison { .. }));
+        let is_work = |hit: usize| {
+            matches!(self.steps.probe(hit).kind, Kind::Comparison { .. } | Kind::Values { role: Role::State, .. })
+        };
         !self.part.section.rows.is_empty()
-            && (compares || decisive::changes_of(&self.steps, &self.own_work).next().is_some())
+            && (own.any(is_work) || decisive::changes_of(&self.steps, &self.own_work).next().is_some())
     }
 
     /// Returns the hits of the rows.
@@ -142,17 +154,31 @@ impl<'r> Lister<'_, 'r> {
         }
         let mut text = printer.merged(&Vec::from_iter(listed.iter().map(|turn| &turn.part)));
 
-        let values = self.used(&listed);
-        let values = values.iter().map(|read| Entry::of_value(recorded, read, printer.length));
-        let mut values = Vec::from_iter(values);
-        let omitted_values = values.drain(values.len().min(if is_verbose { usize::MAX } else { VALUES_MAX })..).count();
+        let room = LINES_WANTED.saturating_sub(text.lines().count() + FRAME_LINES);
+        let limit = |room: usize, (fewest, most)| if is_verbose { usize::MAX } else { room.clamp(fewest, most) };
+        let used = self.used(&listed);
+        let values = used.iter().filter(|read| is_verbose || is_worth_a_row(read));
+        let values = with_most_turns(values.collect(), limit(room.saturating_sub(TURN_ROWS.0), VALUE_ROWS));
+        let values = Vec::from_iter(values.into_iter().map(|read| Entry::of_value(recorded, read, printer.length)));
+        let omitted_values = used.len() - values.len();
         let missed = absences::missed_changes(recorded, listed.iter().chain(&others), printer.length);
-        let (unseen, missed) = missed.unwrap_or_default();
-        let turns = others.iter().filter(|turn| is_verbose || turn.decides()).filter_map(Examined::entry);
-        let turns = Vec::from_iter(turns.take(if is_verbose { usize::MAX } else { OTHER_TURNS_MAX }));
+        // If the run ends with a violation, no thread has had the time to look again.
+        let (unseen, missed) = missed.filter(|_| self.choice.is_omission).unwrap_or_default();
+        let is_reached = |turn: &Examined<'_>| {
+            values.iter().chain(&missed).any(|row| row.target.as_ref().is_ok_and(|it| it.turn == turn.steps.turn()))
+        };
+        let turns = others.iter().filter(|turn| is_verbose || turn.decides() && !is_reached(turn));
+        let turns = turns.filter_map(Examined::entry).take(limit(room.saturating_sub(values.len()), TURN_ROWS));
+        let turns = Vec::from_iter(turns);
         let tables = [("These lines used", &values), (&unseen, &missed), ("Other turns behind the report", &turns)];
         text += "\n";
-        text.extend(tables.map(|(title, entries)| table::text(recorded, title, entries)));
+        let mut omissions = omissions(&listed, omitted_values, others.len() - turns.len());
+        for (title, entries) in tables.iter().filter(|(_, entries)| !entries.is_empty()) {
+            let remark = omissions.take().map(|omissions| format!(" ({omissions})")).unwrap_or_default();
+            text += &wrapped("", "  ", &format!("{title}{remark}:"));
+            text += &table::text(recorded, entries);
+        }
+        text.extend(omissions.map(|omissions| format!("({omissions})\n")));
 
         if matches!(recorded.request.question, Question::Failure(_)) {
             text.extend(absences::unreached_branches(recorded, &listed).map(|fact| wrapped("", "  ", &fact)));
@@ -161,7 +187,6 @@ impl<'r> Lister<'_, 'r> {
             let parts = Vec::from_iter(others.iter().map(|turn| &turn.part));
             text += &format!("\nThe lines of those turns:\n{}", printer.merged(&parts));
         }
-        text += &omissions(&listed, omitted_values, others.len() - turns.len());
         let first = tables.into_iter().flat_map(|(_, entries)| entries).find_map(|entry| entry.target.as_ref().ok());
         text.extend(first.map(|target| next_step(recorded.request, target.order)));
         Some(format!("{}\n", text.trim_end()))
@@ -185,9 +210,18 @@ impl<'r> Lister<'_, 'r> {
             rows += share.part.section.rows.len();
             rows <= REACTION_ROWS_MAX && (Some(share.steps.hits[0].order) < end || self.choice.skipped.is_some())
         };
-        let listed = [decisive].into_iter().chain(shares.extract_if(.., is_listed)).collect();
-        shares.extend(others);
-        (listed, shares)
+        let shares_listed = Vec::from_iter(shares.extract_if(.., is_listed));
+        // A short reaction, such as a call that never succeeds, is explained by the next turn of the report.
+        let mut listed = Vec::from_iter([decisive].into_iter().chain(shares_listed));
+        let rows: usize = listed.iter().map(|turn| turn.part.section.rows.len()).sum();
+        let is_alike = |other: &Examined<'r>| other.decides() && other.steps.crate_of(0) == listed[0].steps.crate_of(0);
+        let next = others.iter().position(is_alike).filter(|_| rows <= SHORT_REACTION_ROWS);
+        listed.extend(
+            next.filter(|next| rows + others[*next].part.section.rows.len() <= SCREEN_ROWS)
+                .map(|next| others.remove(next)),
+        );
+        others.extend(shares);
+        (listed, others)
     }
 
     /// Lists the other threads' shares of the `decisive` turn's reaction, without those that only pass a value on.
@@ -213,15 +247,15 @@ impl<'r> Lister<'_, 'r> {
             Some((turn.steps.turn(), order(first)..u64::MAX))
         };
         let mut used = Used::new(self.recorded, listed.iter().filter_map(extent).collect());
-        let links = |turn| Links { recorded: self.recorded, steps: turn };
-        listed.iter().for_each(|turn| used.add(links(&turn.steps), &turn.roots));
-        for only_conditions in [true, false] {
+        for Examined { steps, roots, mark, .. } in listed {
+            let mut roots = roots.clone();
+            roots.sort_by_key(|root| Reverse((Some(root.hit) == *mark, steps.is_condition(root.hit), *root)));
+            roots.into_iter().for_each(|root| used.add(steps, root));
+        }
+        for is_root in [Steps::is_condition, Steps::is_step] {
             for turn in listed {
-                let is_root = |hit: &usize| match only_conditions {
-                    true => turn.steps.is_condition(*hit),
-                    false => matches!(turn.steps.probe(*hit).kind, Kind::Step { .. }),
-                };
-                used.add(links(&turn.steps), &Vec::from_iter(turn.listed_hits().filter(is_root).map(Spot::of)));
+                let roots = turn.listed_hits().rev().filter(|hit| is_root(&turn.steps, *hit));
+                roots.for_each(|root| used.add(&turn.steps, Spot::of(root)));
             }
         }
         used.values.sort_by_key(|Read { provenance, .. }| (provenance.target.is_none(), provenance.is_inexact));
@@ -233,14 +267,13 @@ impl<'r> Lister<'_, 'r> {
         let Candidate { trace, relevance, .. } = *candidate;
         let steps = Steps::new(self.recorded.sources, trace);
         let own_work = decisive::own_work(self.recorded, candidate, &steps);
-        let links = Links { recorded: self.recorded, steps: &steps };
         let mut decision = match relevance {
-            Relevance::Stalled => Decision::of_idle_thread(links, self.choice),
+            Relevance::Stalled => Decision::of_idle_thread(&steps, self.choice),
             _ => Decision::of(self.recorded, candidate, (&steps, &own_work)),
         };
         // If something is missing, the lines after the mark may be those that omit it.
         decision.cut.take_if(|_| self.choice.is_omission || self.choice.missing.is_some());
-        let deciding = links.walk(&decision.roots, |_| true);
+        let deciding = steps.walk(&decision.roots, |_| true);
         let panic = self.choice.panic.as_ref().filter(|(turn, _)| *turn == trace.turn).map(|(_, stack)| &stack[..]);
         let mut section = Section::of_turn(candidate, (&steps, &deciding), &decision, panic, self.printer.length);
 
@@ -265,26 +298,32 @@ impl<'r> Lister<'_, 'r> {
         let event = decision.mark.map(|(hit, _)| steps.hits[hit].event).or(candidate.events.first().copied());
         let cause = self.recorded.cause(trace.turn, event.unwrap_or(steps.hits[0].event));
         let part = Part { trace, cause: format!("{cause}{ending}"), section };
-        Examined { part, steps, roots: decision.roots, own_work, relevance }
+        let mark = decision.mark.map(|(hit, _)| hit);
+        let mark = mark.map(|hit| steps.statement_of(hit).filter(|_| !steps.is_condition(hit)).unwrap_or(hit));
+        Examined { part, steps, mark, roots: decision.roots, own_work, relevance }
     }
 }
 
-/// Says how many `values` and `turns` are left out, and what is folded in the `listed` turns.
-fn omissions(listed: &[Examined<'_>], values: usize, turns: usize) -> String {
-    /// The most folded functions that are named.
-    const NAMES_MAX: usize = 4;
-    let sections = listed.iter().map(|turn| &turn.part.section);
-    let functions = BTreeSet::from_iter(sections.clone().flat_map(|section| &section.folded_functions));
-    let mut names = Vec::from_iter(functions.iter().take(NAMES_MAX).map(|name| format!("`{name}`")));
-    let others = functions.len() - names.len();
-    names.extend((others > 0).then(|| format!("and {others} more")));
-    let calls = (!names.is_empty()).then(|| format!("calls of {}", names.join(", ")));
-    let later_lines = sections.map(|section| section.later_lines).sum();
-    let counts = [(later_lines, "later line"), (values, "value"), (turns, "turn")].into_iter().filter(|it| it.0 > 0);
-    let parts = Vec::from_iter(counts.map(|(count, noun)| counted(count, noun)).chain(calls));
-    if parts.is_empty() {
-        String::new()
-    } else {
-        wrapped("", "  ", &format!("Folded (see --verbose): {}.", parts.join("; ")))
+/// Returns false for a variable without a source, which may not come from elsewhere, and for a whole struct without one.
+fn is_worth_a_row(Read { label, text, provenance, .. }: &Read<'_>) -> bool {
+    let is_exact = provenance.target.is_some() && !provenance.is_inexact;
+    is_exact || (label.contains('.') || provenance.target.is_some()) && !text.contains(" { ")
+}
+
+/// Removes the last `values` until `most` are left, beginning with those whose turn an earlier one already leads to.
+fn with_most_turns<'a, 'r>(mut values: Vec<&'a Read<'r>>, most: usize) -> Vec<&'a Read<'r>> {
+    let turn_of = |read: &Read<'_>| read.provenance.target.map(|target| target.turn);
+    while values.len() > most {
+        let is_repeated = |it: &usize| values[..*it].iter().any(|earlier| turn_of(earlier) == turn_of(values[*it]));
+        values.remove((most / 2..values.len()).rfind(is_repeated).unwrap_or(values.len() - 1));
     }
+    values
+}
+
+/// Says what `--verbose` adds: this many `values` and `turns`, and the lines that are folded in the `listed` turns.
+fn omissions(listed: &[Examined<'_>], values: usize, turns: usize) -> Option<String> {
+    let counts = [(values, "value"), (turns, "turn")].into_iter().filter(|(count, _)| *count > 0);
+    let lines = listed.iter().any(|turn| turn.part.section.is_folded).then(|| "the folded lines".to_owned());
+    let parts = Vec::from_iter(counts.map(|(count, noun)| counted(count, noun)).chain(lines));
+    (!parts.is_empty()).then(|| format!("--verbose adds {}", parts.join(", ")))
 }

@@ -8,7 +8,7 @@ use super::folding::{Focus, Folding, Helpers, Path};
 use super::rows::{Content, Folder, Row};
 use super::sections::nodes_of;
 use super::text::heading;
-use super::{Examined, Lister, VALUES_MAX, table};
+use super::{Examined, Lister, VALUE_ROWS, is_worth_a_row, table};
 use crate::notes::Length;
 use crate::origins::reads::Execution;
 use crate::origins::steps::Steps;
@@ -37,7 +37,7 @@ impl<'l, 'r> Lister<'l, 'r> {
     /// Returns `None` if none of the student's code runs at the events in question.
     pub(crate) fn outline(&self) -> Option<Outline> {
         let (mut listed, others) = self.turns();
-        let values = self.used(&listed).into_iter().take(VALUES_MAX).filter_map(|read| {
+        let values = self.used(&listed).into_iter().filter(is_worth_a_row).take(VALUE_ROWS.1).filter_map(|read| {
             let subject = table::subject(&format!("`{}`", read.label), read.text, Length::Brief);
             Some((format!("{subject} {}:", read.provenance.predicate), read.provenance.target?))
         });
@@ -67,7 +67,7 @@ pub(crate) fn all_rows(steps: &Steps<'_>, listed: Option<&[Row]>) -> Vec<(Row, b
     let focus = Focus::default();
     let fold = |helpers| {
         let folding = Folding { sources: steps.sources, focus: &focus, helpers, shown: Path::new() };
-        Folder::fold(steps.sources, folding, Length::Brief, &nodes).rows
+        Folder::fold(steps.sources, folding, Length::Brief, &nodes)
     };
     let key = |row: &Row| (row.orders[0], row.place());
     let shown = match listed {

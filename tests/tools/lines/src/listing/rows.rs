@@ -68,8 +68,7 @@ pub(super) struct Folder<'f, 's> {
     sources: &'s Sources,
     folding: Folding<'f>,
     length: Length,
-    pub(super) rows: Vec<Row>,
-    pub(super) folded_functions: BTreeSet<&'s str>,
+    rows: Vec<Row>,
 }
 
 /// A call or an iteration that is being shown.
@@ -95,10 +94,10 @@ impl Scope {
 }
 
 impl<'f, 's> Folder<'f, 's> {
-    pub(super) fn fold(sources: &'s Sources, folding: Folding<'f>, length: Length, nodes: &[Node<'_>]) -> Self {
-        let mut folder = Self { sources, folding, length, rows: Vec::new(), folded_functions: BTreeSet::new() };
+    pub(super) fn fold(sources: &'s Sources, folding: Folding<'f>, length: Length, nodes: &[Node<'_>]) -> Vec<Row> {
+        let mut folder = Self { sources, folding, length, rows: Vec::new() };
         folder.add_all(nodes, &mut Scope::default());
-        folder
+        folder.rows
     }
 
     fn add_all(&mut self, nodes: &[Node<'_>], scope: &mut Scope) {
@@ -110,10 +109,7 @@ impl<'f, 's> Folder<'f, 's> {
         for node in nodes {
             match node {
                 Node::Call(call)
-                    if chosen.is_some() && scope.callable.is_none() && self.folding.is_other_work(call) =>
-                {
-                    self.fold_call(call);
-                }
+                    if chosen.is_some() && scope.callable.is_none() && self.folding.is_other_work(call) => {}
                 Node::Iteration(other) if chosen == Some(other.first.probe) && self.folding.is_other_work(other) => {
                     self.fold_iteration(other, scope);
                 }
@@ -126,14 +122,6 @@ impl<'f, 's> Folder<'f, 's> {
                     self.push(next, 0, 0, Content::Remark("the middle of this turn is too long to record".to_owned()));
                 }
             }
-        }
-    }
-
-    fn fold_call(&mut self, call: &Group<'_>) {
-        if let Kind::Function { name, .. } = &self.sources.probe(call.first.probe).kind
-            && name != "fmt"
-        {
-            self.folded_functions.insert(name);
         }
     }
 
@@ -207,10 +195,8 @@ impl<'f, 's> Folder<'f, 's> {
         let Probe { line, nesting, .. } = *self.sources.probe(iteration.first.probe);
         let loop_begins_here = scope.latest_step == line;
         let is_first = loop_begins_here && !scope.repeated.contains_key(&iteration.first.probe);
-        if !loop_begins_here && !self.rows.is_empty() && self.folding.only_returns_to_wait(iteration) {
-            let remark = Content::Remark("the loop continues until the thread waits".to_owned());
-            self.push(iteration.first, scope.depth, nesting.saturating_sub(scope.outer_blocks), remark);
-        } else if self.is_new_repetition(iteration, nesting, scope) {
+        let is_last = !loop_begins_here && !self.rows.is_empty() && self.folding.only_returns_to_wait(iteration);
+        if !is_last && self.is_new_repetition(iteration, nesting, scope) {
             let mut inner = scope.inner(scope.callable);
             // The first iteration shares the row of the loop's statement.
             inner.rows.extend(scope.rows.get(&line).filter(|_| is_first).map(|row| (line, *row)));
@@ -279,7 +265,7 @@ impl<'f, 's> Folder<'f, 's> {
                 self.name_callee(call, scope);
                 self.add_all(&call.nodes, &mut Scope { depth: scope.depth + 1, outer_blocks, ..inner });
             }
-            _ => self.fold_call(call),
+            _ => {}
         }
     }
 

@@ -6,6 +6,7 @@ use plumbing::listing_request::Relevance;
 
 use super::decisive::{Candidate, Decision};
 use super::folding::{Focus, Folding, Helpers, Path};
+use super::passing;
 use super::rows::{Content, Folder, Row};
 use super::tree::{self, Node};
 use crate::notes::Length;
@@ -14,26 +15,27 @@ use crate::probe::Kind;
 use crate::source::{Sources, file_number};
 
 /// A turn with more rows than these folds the helpers that change nothing, and then those that decide nothing.
-const FOLDING: [(usize, Helpers); 2] = [(18, Helpers::Changing), (23, Helpers::Deciding)];
+const FOLDING: [(usize, Helpers); 2] = [(14, Helpers::Changing), (19, Helpers::Deciding)];
+/// The rows that fit on one screen together with the tables.
+pub(super) const SCREEN_ROWS: usize = 22;
 /// The most rows of one turn. A longer turn loses the rows that are furthest from its mark.
 const ROWS_MAX: usize = 40;
 const VERBOSE_ROWS_MAX: usize = 1000;
 
 /// The rows of a turn, or some of them.
-pub(crate) struct Section<'r> {
+pub(crate) struct Section {
     pub(crate) rows: Vec<Row>,
     /// The position of the row that gets the mark.
     pub(crate) mark: Option<usize>,
-    pub(crate) folded_functions: BTreeSet<&'r str>,
-    /// The number of lines after the mark that are left out.
-    pub(crate) later_lines: usize,
+    /// True if some lines are left out.
+    pub(crate) is_folded: bool,
 }
 
-impl<'r> Section<'r> {
+impl Section {
     /// Lists the turn of `candidate`, whose decision depends on the `deciding` hits. A `panic` has the lines of its stack.
     pub(super) fn of_turn(
         candidate: &Candidate<'_>,
-        (steps, deciding): (&Steps<'r>, &[Spot]),
+        (steps, deciding): (&Steps<'_>, &[Spot]),
         decision: &Decision,
         panic: Option<&[String]>,
         length: Length,
@@ -47,10 +49,10 @@ impl<'r> Section<'r> {
             deciding: deciding.iter().map(|spot| order_of(spot.hit)).collect(),
         };
         let nodes = nodes_of(steps, decision.end);
-        let fold = |helpers| {
+        let fold = |helpers, cut: Option<u64>| {
             let folding = Folding { sources: steps.sources, focus: &focus, helpers, shown: Path::new() };
-            let Folder { rows, folded_functions, .. } = Folder::fold(steps.sources, folding, length, &nodes);
-            let mut section = Self { rows, mark: None, folded_functions, later_lines: 0 };
+            let rows = Folder::fold(steps.sources, folding, length, &nodes);
+            let mut section = Self { rows, mark: None, is_folded: false };
             if let Some(stack) = panic {
                 section.drop_unreached(steps, stack);
             }
@@ -68,21 +70,31 @@ impl<'r> Section<'r> {
             section
                 .rows
                 .retain(|row| helpers == Helpers::All || candidate.relevance < Relevance::Marked || is_kept(row));
+            if helpers != Helpers::All {
+                passing::remove(&mut section.rows, steps, is_marked);
+            }
             section.mark = section.rows.iter().position(is_marked);
-            if let Some((cut, mark)) = decision.cut.zip(section.mark).filter(|_| helpers != Helpers::All) {
-                let later = section.rows.extract_if(mark + 1.., |row| row.orders[0] >= cut);
-                section.later_lines = later.filter(|row| row.place().is_some()).count();
+            if let Some((cut, mark)) = cut.zip(section.mark).filter(|_| helpers != Helpers::All) {
+                section.rows.extract_if(mark + 1.., |row| row.orders[0] >= cut).count();
             }
             section
         };
 
-        let mut section = fold(if length == Length::Whole { Helpers::All } else { Helpers::Computing });
-        for (rows_max, helpers) in FOLDING {
+        let mut helpers = if length == Length::Whole { Helpers::All } else { Helpers::Computing };
+        let mut section = fold(helpers, decision.cut);
+        for (rows_max, fewer) in FOLDING {
             if length != Length::Whole && section.rows.len() > rows_max {
-                section = fold(helpers);
+                helpers = fewer;
+                section = fold(helpers, decision.cut);
             }
         }
+        // A reader who follows a value may be looking for a line that is missing after it.
+        let uncut = decision.is_asked_for.then(|| fold(helpers, None));
+        section = uncut.filter(|uncut| uncut.rows.len() <= SCREEN_ROWS).unwrap_or(section);
         section.unindent();
+        let shown = BTreeSet::from_iter(section.rows.iter().flat_map(|row| &row.orders));
+        let is_hidden = |hit: usize| steps.is_step(hit) && !shown.contains(&order_of(hit));
+        section.is_folded = length != Length::Whole && (0..steps.hits.len()).any(is_hidden);
         section.shorten(if length == Length::Whole { VERBOSE_ROWS_MAX } else { ROWS_MAX });
         section
     }
@@ -119,6 +131,8 @@ impl<'r> Section<'r> {
 
     /// Removes the indentation that all outermost rows share.
     fn unindent(&mut self) {
+        let depth = self.rows.iter().map(|row| row.depth).min().unwrap_or(0);
+        self.rows.iter_mut().for_each(|row| row.depth -= depth);
         let shared = self.rows.iter().filter(|row| row.depth == 0).map(|row| row.nesting).min().unwrap_or(0);
         self.rows.iter_mut().filter(|row| row.depth == 0).for_each(|row| row.nesting -= shared);
     }

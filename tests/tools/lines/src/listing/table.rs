@@ -11,7 +11,7 @@ use crate::recorded::Recorded;
 const LABEL_CHARS_MAX: usize = 72;
 const VALUE_CHARS_MAX: usize = 32;
 /// The widest first column. A longer cell gets a line of its own.
-const SUBJECT_CHARS_MAX: usize = 36;
+const SUBJECT_CHARS_MAX: usize = 44;
 
 /// A row of a table.
 pub(super) struct Entry {
@@ -28,7 +28,7 @@ pub(super) struct Entry {
 impl Entry {
     pub(super) fn of_value(recorded: &Recorded<'_>, read: &Read<'_>, length: Length) -> Self {
         let provenance = &read.provenance;
-        let rewriting = read.rewrite.map(|last| {
+        let rewriting = read.rewrite.filter(|_| length == Length::Whole).map(|last| {
             format!(
                 "{} last wrote the same value at {} (#{})",
                 last.place(recorded.sources),
@@ -50,8 +50,7 @@ pub(super) fn subject(label: &str, text: &str, length: Length) -> String {
     format!("{} = {}", cut(label, LABEL_CHARS_MAX), length.value(text, VALUE_CHARS_MAX))
 }
 
-/// Formats `entries` below their `title`. Returns an empty string if there are none.
-pub(super) fn text(recorded: &Recorded<'_>, title: &str, entries: &[Entry]) -> String {
+pub(super) fn text(recorded: &Recorded<'_>, entries: &[Entry]) -> String {
     let cells = |target: &Execution| {
         let time = if target.turn.copy == 0 { seconds(target.at) } else { "copy".to_owned() };
         [time, recorded.node_of(target.turn), target.place(recorded.sources), format!("#{}", target.order)]
@@ -62,7 +61,7 @@ pub(super) fn text(recorded: &Recorded<'_>, title: &str, entries: &[Entry]) -> S
     let subjects = entries.iter().map(|entry| entry.subject.chars().count());
     let width = subjects.filter(|width| *width <= SUBJECT_CHARS_MAX).max().unwrap_or(0);
 
-    let mut text = entries.first().map(|_| format!("{title}:\n")).unwrap_or_default();
+    let mut text = String::new();
     for Entry { subject, target, description, remark } in entries {
         let is_long = subject.chars().count() > width;
         text.extend(is_long.then(|| wrapped("  ", "    ", subject)));

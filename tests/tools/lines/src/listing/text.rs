@@ -17,13 +17,15 @@ const PAUSE_MIN: Duration = Duration::from_millis(20);
 /// A deep recursion would otherwise push the code out of sight.
 const BARS_MAX: usize = 8;
 const BLOCKS_MAX: usize = 6;
+/// A note that would be cut to fewer characters is left out.
+const NOTE_CHARS_MIN: usize = 20;
 
 /// A section with what is said about it.
 pub(super) struct Part<'r> {
     pub(super) trace: &'r Trace,
     /// Why the turn runs.
     pub(super) cause: String,
-    pub(super) section: Section<'r>,
+    pub(super) section: Section,
 }
 
 pub(super) struct Printer<'p, 'r> {
@@ -66,14 +68,17 @@ impl Printer<'_, '_> {
         row.place().map(|(file, line)| format!("{}:{line}", sources.short_name(&sources.0[file]))).unwrap_or_default()
     }
 
-    /// Formats `code` with its `notes`. If they do not fit beside it, their results get one line, which begins at `column`.
+    /// Formats `code` with its `notes`. If they do not fit beside it, their results are cut, or get one line,
+    /// which begins at `column`.
     fn code(&self, code: &str, notes: &Notes, (column, is_marked): (usize, bool)) -> String {
         let all = notes.text(self.length);
         if self.length == Length::Whole || is_marked || fits(code, &all) {
             return with_notes(code, &all, column);
         }
         let results = notes.results().text(self.length);
-        with_notes(code, &cut(&results, WIDTH.saturating_sub(column + "  // ".len())), column)
+        let start = if notes.are_worth_a_line() { column } else { code.chars().count() };
+        let room = WIDTH.saturating_sub(start + "  // ".len());
+        with_notes(code, &if room < NOTE_CHARS_MIN { String::new() } else { cut(&results, room) }, column)
     }
 
     /// Formats a row after its `opening`. A bar marks each call around it.

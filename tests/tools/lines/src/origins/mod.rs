@@ -4,12 +4,16 @@
 //! |---|---|
 //! | `steps.rs` | Arranges a turn's hits into calls and statements |
 //! | `links.rs` | Finds what one value depends on directly, and follows those links through a turn |
-//! | `senders.rs` | Follows a value through messages, channels and spawns, to the line that has built it |
+//! | `site.rs` | Finds the execution of an expression |
+//! | `trail.rs` | Follows a value through calls, messages, channels and spawns, to the line that has computed it |
 //! | `reads.rs` | Says where a value that a line reads comes from |
+//! | `elements.rs` | Says which element of a collection a write is about |
 //! | `used.rs` | Collects the values that some lines take from elsewhere |
 
-pub(crate) mod links;
+pub(crate) mod elements;
+mod links;
 pub(crate) mod reads;
-mod senders;
+mod site;
 pub(crate) mod steps;
+mod trail;
 pub(crate) mod used;

@@ -1,16 +1,15 @@
 //! Says where any single value that a line reads comes from, or why that is not known.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use plumbing::listing_request::{Carrier, Turn};
 use probed::protocol::{Part, Point, Writer};
 
-use super::links::{From, Links};
-use super::senders::{self, Wanted};
 use super::steps::{Spot, Steps};
+use super::trail::{End, Trails};
+use crate::forms::encloses;
 use crate::layout::seconds;
-use crate::probe::Role;
+use crate::probe::{Named, Probe, Role};
 use crate::recorded::Recorded;
 use crate::source::{Sources, file_number};
 
@@ -35,7 +34,7 @@ pub(crate) struct Read<'r> {
     pub(crate) label: &'r str,
     pub(crate) text: &'r str,
     pub(crate) provenance: Provenance,
-    /// The last write, if it has left the value as it was.
+    /// The last write, if it has only kept the value that it found.
     pub(crate) rewrite: Option<Execution>,
 }
 
@@ -48,19 +47,26 @@ pub(crate) struct Provenance {
     pub(crate) target: Option<Execution>,
     /// True if that line is not known to have left this very value. The predicate says why.
     pub(crate) is_inexact: bool,
+    /// True if the value has come in a message, with a new thread, or from the disk.
+    pub(super) has_traveled: bool,
 }
 
 /// Explains values. It asks `recorded` for the turn of each sender.
 pub(crate) struct Explainer<'e, 'r> {
     recorded: &'e Recorded<'r>,
-    /// The senders that have been found, by the event that has sent a value.
-    senders: BTreeMap<(u64, Wanted<'r>), Provenance>,
+    trails: Trails<'e, 'r>,
 }
 
 impl Execution {
     pub(crate) fn of(steps: &Steps<'_>, spot: Spot) -> Self {
         let hit = steps.hits[spot.hit];
-        Self { turn: steps.turn(), file: file_number(hit.probe), line: steps.line(spot), order: hit.order, at: hit.at }
+        Self {
+            turn: steps.turn_of(spot.hit),
+            file: file_number(hit.probe),
+            line: steps.line(spot),
+            order: hit.order,
+            at: hit.at,
+        }
     }
 
     pub(crate) fn of_write(sources: &Sources, write: Point) -> Self {
@@ -84,13 +90,13 @@ impl Read<'_> {
 
 impl Provenance {
     fn new(predicate: &str, target: Option<Execution>) -> Self {
-        Self { predicate: predicate.to_owned(), target, is_inexact: false }
+        Self { predicate: predicate.to_owned(), target, is_inexact: false, has_traveled: false }
     }
 }
 
 impl<'e, 'r> Explainer<'e, 'r> {
     pub(crate) fn new(recorded: &'e Recorded<'r>) -> Self {
-        Self { recorded, senders: BTreeMap::new() }
+        Self { recorded, trails: Trails::new(recorded) }
     }
 
     /// Returns the values that the turn of `steps` reads or receives, in order.
@@ -103,52 +109,47 @@ impl<'e, 'r> Explainer<'e, 'r> {
     pub(crate) fn read(&mut self, steps: &Steps<'r>, spot: Spot) -> Option<Read<'r>> {
         let named = steps.named(spot).filter(|named| named.place.part == Part::Whole)?;
         let text = steps.text(spot)?;
-        let hit = steps.hits[spot.hit];
-        let writer = hit.values[spot.value].writer;
+        let writer = steps.writer(spot);
         let provenance = match steps.role(spot.hit)? {
-            Role::Inputs => self.sender(steps, spot).unwrap_or_else(|| self.writer(steps, writer)),
+            Role::Inputs if steps.is_written(spot) => self.writer(steps, writer),
+            Role::Inputs => self.follow(steps, spot).unwrap_or_else(|| self.writer(steps, writer)),
             // A variable that is set right after an event may be what that event has delivered.
-            Role::Locals if spot.hit == 0 || steps.hits[spot.hit - 1].event != hit.event => self.sender(steps, spot)?,
+            Role::Locals if spot.hit == 0 || steps.hits[spot.hit - 1].event != steps.hits[spot.hit].event => {
+                self.follow(steps, spot).filter(|provenance| provenance.has_traveled)?
+            }
             _ => return None,
         };
         let rewrite = match writer {
-            Writer::Known { last, since } if last != since => Some(Execution::of_write(steps.sources, last)),
+            Writer::Known { last, since } if last != since && source_of(steps.sources, last, since) == since => {
+                Some(last)
+            }
             _ => None,
         };
+        let rewrite = rewrite.map(|last| Execution::of_write(steps.sources, last));
         Some(Read { label: &named.label, text, provenance, rewrite })
     }
 
-    /// Follows the value at `spot` to its sender or its save, if it has only been passed on since.
-    fn sender(&mut self, steps: &Steps<'r>, spot: Spot) -> Option<Provenance> {
-        let recorded = self.recorded;
-        let links = Links { recorded, steps };
-        let from = links.entrance(spot)?;
-        let wanted = Wanted::at(links, spot)?;
-        let follow = || senders::writer_of(recorded, from.clone(), wanted).map(|(it, spot)| Execution::of(&it, spot));
-        let source = match &from {
-            From::Arrival(source) => source,
-            From::Write(write) if is_parameter(steps.sources, *write) => {
-                return Some(Provenance::new("was passed on from here", Some(follow()?)));
+    /// Follows the value at `spot` to its sender or its save, or else to a value that contains it.
+    fn follow(&mut self, steps: &Steps<'r>, spot: Spot) -> Option<Provenance> {
+        let (target, carrier) = match self.trails.follow(steps, spot)? {
+            End::Sent(target, carrier) => (target, carrier),
+            End::Within(..) if matches!(steps.writer(spot), Writer::Known { .. }) => return None,
+            End::Within(steps, whole) => {
+                let of_whole = self.writer(&steps, steps.writer(whole));
+                let predicate = format!("is in `{}`, which {}", steps.named(whole)?.label, of_whole.predicate);
+                return Some(Provenance { predicate, ..of_whole });
             }
-            From::Write(_) => return None,
         };
-        let carrier = match source.carrier {
-            Carrier::Request(call) => format!("the request of call {call}"),
-            Carrier::Reply(call) => format!("the reply to call {call}"),
-            Carrier::Channel => "a message on a channel".to_owned(),
-            Carrier::Spawn => "the thread that spawned this one".to_owned(),
-            Carrier::Disk => "the disk".to_owned(),
+        let remark = if target.is_none() { ", but the line that sent it is not known" } else { "" };
+        let predicate = match carrier {
+            Carrier::Request(call) => format!("comes from the request of call {call}{remark}"),
+            Carrier::Reply(call) => format!("comes from the reply to call {call}{remark}"),
+            Carrier::Channel => format!("comes from a message on a channel{remark}"),
+            Carrier::Spawn => "comes from the thread that spawned this one".to_owned(),
+            Carrier::Disk if target.is_some() => "comes from the disk, which was last saved here".to_owned(),
+            Carrier::Disk => "comes from the disk".to_owned(),
         };
-        let provenance = self.senders.entry((source.moment.event, wanted)).or_insert_with(|| {
-            let target = follow();
-            let remark = match target {
-                Some(_) if source.carrier == Carrier::Disk => ", which was last saved here",
-                None if recorded.is_kept(source.moment.turn) => ", from untraced code",
-                _ => "",
-            };
-            Provenance::new(&format!("comes from {carrier}{remark}"), target)
-        });
-        Some(provenance.clone())
+        Some(Provenance { has_traveled: true, ..Provenance::new(&predicate, target) })
     }
 
     fn writer(&self, reader: &Steps<'r>, writer: Writer) -> Provenance {
@@ -157,7 +158,7 @@ impl<'e, 'r> Explainer<'e, 'r> {
         let inexact = |predicate, write| Provenance { is_inexact: true, ..here(predicate, write) };
         let is_of_element = |write| sources.written(write).is_some_and(|named| named.place.part == Part::Collection);
         match writer {
-            Writer::Known { since: write, .. } | Writer::Variable(write) if is_parameter(sources, write) => {
+            Writer::Known { last: write, .. } | Writer::Variable(write) if is_parameter(sources, write) => {
                 // The parameters of a function have no line of their own.
                 let steps = self.recorded.trace(write.turn).map(|trace| Steps::new(sources, trace));
                 let call = steps.and_then(|steps| {
@@ -170,12 +171,18 @@ impl<'e, 'r> Explainer<'e, 'r> {
                     (None, _) => Provenance::new("comes from a parameter, whose caller is not traced", None),
                 }
             }
-            Writer::Known { since, .. } if is_of_element(since) => here("was last changed here", since),
-            Writer::Known { last, since } if last != since => here("first got this value here", since),
-            Writer::Known { since, .. } => here("was set here", since),
+            Writer::Known { last, since } => match source_of(sources, last, since) {
+                write if is_of_element(write) => here("was last changed here", write),
+                write if write != last => here("first got this value here", write),
+                write => here("was set here", write),
+            },
+            Writer::Changed(write) => inexact("was last set as a whole here, and has changed since", write),
             Writer::Variable(write) => inexact("is in a variable that was set here, and may have changed since", write),
             Writer::Collection(write) => inexact("is in a collection that last changed as a whole here", write),
-            Writer::Unchecked(write) => inexact(UNCHECKED, write),
+            Writer::Unchecked(write) => {
+                self.recorded.check_again(write.turn, reader.turn());
+                inexact(UNCHECKED, write)
+            }
             Writer::Unknown => Provenance::new(UNTRACED, None),
         }
     }
@@ -183,4 +190,15 @@ impl<'e, 'r> Explainer<'e, 'r> {
 
 fn is_parameter(sources: &Sources, write: Point) -> bool {
     matches!(sources.probe(write.probe).values(), Some((Role::Parameters, _)))
+}
+
+/// Chooses between the `last` write of a value, and the first one `since` which it has been the same. A statement that
+/// reads its own target, as `x = x.max(y)` does, has only kept the value.
+fn source_of(sources: &Sources, last: Point, since: Point) -> Point {
+    let Some(written) = sources.written(last).filter(|_| last != since) else { return last };
+    let code = &sources.probe(last.probe).code;
+    let is_target = |read: &Named| read.label == written.label && read.codes.iter().any(|it| encloses(code, it));
+    let inputs = sources.file_of(last.probe).probes.iter().filter_map(Probe::values).filter(|it| it.0 == Role::Inputs);
+    let keeps = written.place.part == Part::Collection || inputs.flat_map(|(_, reads)| reads).any(is_target);
+    if keeps { since } else { last }
 }

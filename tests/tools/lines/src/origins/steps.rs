@@ -2,29 +2,35 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::ptr;
 
 use plumbing::listing_request::Turn;
-use probed::protocol::{Hit, Point, Trace};
+use probed::protocol::{Hit, Point, Trace, Writer, probe_position};
 
+use crate::forms::{Call, Forms, Variable, encloses};
 use crate::probe::{Kind, Named, Outcome, Probe, Role};
-use crate::source::{Sources, file_number};
+use crate::source::Sources;
 
 /// The most hits before a value that are searched for its inputs.
-const SEARCHED_MAX: usize = 2_000;
+pub(super) const SEARCHED_MAX: usize = 2_000;
 
-/// The hits of a turn, each with the call that it belongs to.
+/// The hits of a turn, or of consecutive turns of one thread, each with the call that it belongs to.
 pub(crate) struct Steps<'r> {
     pub(crate) sources: &'r Sources,
+    /// The last turn.
     pub(crate) trace: &'r Trace,
     pub(crate) hits: Vec<&'r Hit>,
+    /// Each turn, with the position of its first hit.
+    turns: Vec<(usize, Turn)>,
     /// For each hit, its position in `calls`.
     call_of: Vec<usize>,
-    calls: Vec<Call>,
+    calls: Vec<Frame>,
 }
 
-struct Call {
-    /// The hit that enters the call, unless the turn begins inside it.
-    entry: Option<usize>,
+/// One execution of a function or a closure.
+struct Frame {
+    /// Its first hit, which enters it unless the hits begin inside it.
+    first: usize,
     caller: Option<usize>,
 }
 
@@ -35,18 +41,6 @@ pub(crate) struct Spot {
     pub(crate) value: usize,
 }
 
-/// The hits that have computed something.
-pub(crate) struct Computation {
-    /// The hit that begins its statement, unless the turn begins inside that.
-    pub(crate) start: Option<usize>,
-    /// The values that it reads, the latest first.
-    pub(crate) reads: Vec<Spot>,
-    /// The results of the functions that it calls.
-    pub(crate) results: Vec<usize>,
-    /// The conditions in those functions.
-    pub(crate) conditions: Vec<usize>,
-}
-
 impl Spot {
     pub(crate) fn of(hit: usize) -> Self {
         Self { hit, value: 0 }
@@ -55,27 +49,43 @@ impl Spot {
 
 impl<'r> Steps<'r> {
     pub(crate) fn new(sources: &'r Sources, trace: &'r Trace) -> Self {
-        let hits = Vec::from_iter(trace.hits.iter());
-        let mut steps = Self { sources, trace, hits, call_of: Vec::new(), calls: Vec::new() };
+        Self::joined(sources, &[trace]).expect("there is a trace")
+    }
+
+    /// Returns `None` if there are no `traces`.
+    pub(crate) fn joined(sources: &'r Sources, traces: &[&'r Trace]) -> Option<Self> {
+        let (hits, turns, call_of, calls) = Default::default();
+        let mut steps = Self { sources, trace: traces.last()?, hits, turns, call_of, calls };
         let mut current = None;
-        for position in 0..steps.hits.len() {
-            let is_after_gap = position == trace.hits.first.len() && trace.hits.omitted > 0;
-            current = current.filter(|_| !is_after_gap);
-            let is_entry = steps.probe(position).kind.is_call() && !steps.hits[position].is_return;
-            if is_entry || current.is_none() {
-                steps.calls.push(Call { entry: is_entry.then_some(position), caller: current });
-                current = Some(steps.calls.len() - 1);
-            }
-            steps.call_of.extend(current);
-            if steps.hits[position].is_return {
-                current = current.and_then(|call| steps.calls[call].caller);
+        for trace in traces {
+            steps.turns.push((steps.hits.len(), trace.turn));
+            for (position, hit) in trace.hits.iter().enumerate() {
+                let is_after_gap = position == trace.hits.first.len() && trace.hits.omitted > 0;
+                current = current.filter(|_| !is_after_gap);
+                if current.is_none() || sources.probe(hit.probe).kind.is_call() && !hit.is_return {
+                    steps.calls.push(Frame { first: steps.hits.len(), caller: current });
+                    current = Some(steps.calls.len() - 1);
+                }
+                steps.hits.push(hit);
+                steps.call_of.extend(current);
+                if hit.is_return {
+                    current = current.and_then(|call| steps.calls[call].caller);
+                }
             }
         }
-        steps
+        Some(steps)
     }
 
     pub(crate) fn turn(&self) -> Turn {
         self.trace.turn
+    }
+
+    pub(crate) fn turn_of(&self, hit: usize) -> Turn {
+        self.turns[self.turns.partition_point(|(first, _)| *first <= hit) - 1].1
+    }
+
+    pub(crate) fn forms(&self, hit: usize) -> &'r Forms {
+        &self.sources.file_of(self.hits[hit].probe).forms
     }
 
     pub(crate) fn probe(&self, hit: usize) -> &'r Probe {
@@ -97,6 +107,37 @@ impl<'r> Steps<'r> {
 
     pub(crate) fn text(&self, spot: Spot) -> Option<&'r str> {
         self.hits[spot.hit].values.get(spot.value)?.text.as_deref()
+    }
+
+    pub(crate) fn writer(&self, spot: Spot) -> Writer {
+        self.hits[spot.hit].values.get(spot.value).map(|value| value.writer).unwrap_or_default()
+    }
+
+    /// Returns true if a traced line has written the value that is read at `spot`, and has not only bound it to a name.
+    pub(crate) fn is_written(&self, spot: Spot) -> bool {
+        let role = self.writer(spot).point().and_then(|write| self.sources.probe(write.probe).values());
+        role.is_some_and(|(role, _)| !matches!(role, Role::Locals | Role::Parameters))
+    }
+
+    /// Returns the field that is read at `spot`, if a struct pattern names it and the expression does not.
+    pub(crate) fn field_of_pattern(&self, spot: Spot) -> Option<&'r String> {
+        let named = self.named(spot).filter(|named| named.label.len() > self.code(spot).len());
+        named.filter(|_| self.role(spot.hit) == Some(Role::Inputs))?.place.fields.last()
+    }
+
+    /// Returns the variable that is bound at `spot`.
+    pub(crate) fn variable(&self, spot: Spot) -> Option<&'r Variable> {
+        let name = &self.named(spot)?.label;
+        match self.role(spot.hit)? {
+            Role::Locals => self.forms(spot.hit).variable(name, &self.code(spot), false),
+            Role::Parameters => self.forms(spot.hit).variable(name, &self.callable(spot.hit).code, true),
+            _ => None,
+        }
+    }
+
+    /// Returns the probe of the function or closure that `hit` is in.
+    pub(crate) fn callable(&self, hit: usize) -> &'r Probe {
+        &self.sources.file_of(self.hits[hit].probe).probes[self.probe(hit).callable]
     }
 
     pub(crate) fn line(&self, spot: Spot) -> usize {
@@ -159,7 +200,7 @@ impl<'r> Steps<'r> {
         is_step && open.any(|call| call == self.call_of[hit]) && self.end_of_statement(hit) == self.hits.len()
     }
 
-    fn statement_around(&self, hit: usize, code: &Range<usize>) -> Option<usize> {
+    pub(super) fn statement_around(&self, hit: usize, code: &Range<usize>) -> Option<usize> {
         self.earlier_in_call(hit).find(|earlier| {
             let Probe { kind, code: own, .. } = self.probe(*earlier);
             matches!(kind, Kind::Step { .. }) && own.start <= code.start && code.end <= own.end
@@ -168,23 +209,78 @@ impl<'r> Steps<'r> {
 
     /// Returns `hit` and the earlier hits of its call, the latest first.
     fn earlier_in_call(&self, hit: usize) -> impl Iterator<Item = usize> {
-        let call = self.call_of[hit];
-        let first = self.calls[call].entry.unwrap_or(0).max(hit.saturating_sub(SEARCHED_MAX));
-        (first..=hit).rev().filter(move |earlier| self.call_of[*earlier] == call)
+        self.own_hits(self.call_of[hit], hit + 1)
+    }
+
+    /// Returns the hits of `call` before `end`, the latest first. Those of the calls inside it do not count.
+    pub(crate) fn own_hits(&self, call: usize, end: usize) -> impl Iterator<Item = usize> {
+        let first = self.first_of(call).max(end.saturating_sub(SEARCHED_MAX));
+        (first..end).rev().filter(move |hit| self.call_of[*hit] == call)
+    }
+
+    pub(crate) fn first_of(&self, call: usize) -> usize {
+        self.calls[call].first
+    }
+
+    /// Returns the hit that enters `call`, unless the hits begin inside it.
+    pub(crate) fn entry_of(&self, call: usize) -> Option<usize> {
+        Some(self.first_of(call)).filter(|first| self.enters(*first))
+    }
+
+    pub(crate) fn enters(&self, hit: usize) -> bool {
+        self.probe(hit).kind.is_call() && !self.hits[hit].is_return
+    }
+
+    /// Returns the hit that ends the call which `entry` begins.
+    pub(crate) fn return_of(&self, entry: usize) -> Option<usize> {
+        (entry..self.hits.len()).find(|hit| self.hits[*hit].is_return && self.call_of[*hit] == self.call_of[entry])
+    }
+
+    pub(crate) fn caller_of(&self, hit: usize) -> Option<usize> {
+        self.calls[self.call_of[hit]].caller
+    }
+
+    /// Returns true if `hit` ends a call that no traced code has made, as far as these hits show.
+    pub(crate) fn has_left(&self, hit: usize) -> bool {
+        self.hits[hit].is_return && self.caller_of(hit).is_none()
     }
 
     /// Returns the statement that has called the function or closure of `hit`, with the hit that enters that call.
     pub(crate) fn calling_statement(&self, hit: usize) -> Option<(usize, usize)> {
-        let Call { entry, caller } = self.calls[self.call_of[hit]];
-        let mut earlier = (entry?.saturating_sub(SEARCHED_MAX)..entry?).rev();
-        let is_step =
-            |it: &usize| Some(self.call_of[*it]) == caller && matches!(self.probe(*it).kind, Kind::Step { .. });
-        earlier.find(is_step).zip(entry)
+        let entry = self.entry_of(self.call_of[hit])?;
+        let mut steps = self.own_hits(self.caller_of(hit)?, entry).filter(|it| self.is_step(*it));
+        let last = steps.next()?;
+        // The last statement may have been one in an argument, or one in the body of a loop whose header calls.
+        let around = steps.filter(|outer| encloses(&self.probe(*outer).code, &self.probe(last).code));
+        let calls = |it: &usize| self.calls_of(*it).any(|call| call.may_enter(self.probe(entry)));
+        let is_function = matches!(self.probe(entry).kind, Kind::Function { .. });
+        let statement = is_function.then(|| [last].into_iter().chain(around).find(calls)).flatten();
+        Some((statement.unwrap_or(last), entry))
     }
 
-    /// Returns true if the call of `hit` begins in this turn, and no traced code has made it.
-    pub(crate) fn is_called_from_outside(&self, hit: usize) -> bool {
-        matches!(self.calls[self.call_of[hit]], Call { entry: Some(_), caller: None })
+    pub(crate) fn is_step(&self, hit: usize) -> bool {
+        matches!(self.probe(hit).kind, Kind::Step { .. })
+    }
+
+    /// Returns the calls in `statement`, without those in its closures and blocks.
+    pub(crate) fn calls_of(&self, statement: usize) -> impl Iterator<Item = &'r Call> {
+        let file = self.sources.file_of(self.hits[statement].probe);
+        let code = &self.probe(statement).code;
+        let later = &file.probes[probe_position(self.hits[statement].probe).1 + 1..];
+        let inner = later.iter().take_while(|it| it.code.start < code.end);
+        let inner = inner.filter(|it| matches!(it.kind, Kind::Step { is_arm: false, .. } | Kind::Closure { .. }));
+        file.forms.calls_in(code).filter(move |call| !inner.clone().any(|it| encloses(&it.code, &call.code)))
+    }
+
+    /// Returns the call in the source that has led to the hit `entry`, if only one can have.
+    pub(crate) fn call_behind(&self, entry: usize) -> Option<&'r Call> {
+        let (statement, _) = self.calling_statement(entry)?;
+        let mut calls = self.calls_of(statement).filter(|call| call.may_enter(self.probe(entry)));
+        // Untraced code calls the closures that are passed to it.
+        let is_argument = self.callable(statement).code != self.probe(entry).code
+            && ptr::eq(self.forms(statement), self.forms(entry))
+            && encloses(&self.probe(statement).code, &self.probe(entry).code);
+        calls.next().filter(|_| calls.next().is_none() && !is_argument)
     }
 
     /// Returns a number for the call of `hit`. A call has a greater one than its callers in the same part of the trace.
@@ -205,14 +301,19 @@ impl<'r> Steps<'r> {
         })
     }
 
-    /// Returns the statements around `hit` and the conditions before it, in its call and in the callers.
+    /// Returns the statements and conditions that govern `hit`, in its call and in the callers. A condition governs the
+    /// rest of its statement, and also what follows if that statement may exit early.
     pub(crate) fn leading_to(&self, mut hit: usize) -> Vec<usize> {
         let mut hits = Vec::new();
         loop {
             hits.extend(self.outer_statements(hit));
+            let governs = |condition: &usize| {
+                let code = &self.probe(self.statement_of(*condition).unwrap_or(*condition)).code;
+                code.contains(&self.probe(hit).code.start) || self.forms(hit).may_exit(code)
+            };
             let mut known = BTreeSet::new();
             let conditions = self.earlier_in_call(hit).skip(1).filter(|earlier| self.is_condition(*earlier));
-            hits.extend(conditions.filter(|earlier| known.insert(self.hits[*earlier].probe)));
+            hits.extend(conditions.filter(|earlier| known.insert(self.hits[*earlier].probe)).filter(governs));
             match self.calling_statement(hit) {
                 Some((statement, _)) => hit = statement,
                 None => return hits,
@@ -220,70 +321,11 @@ impl<'r> Steps<'r> {
         }
     }
 
-    /// Finds the hits before `end` that belong to the bytes `code`, which are in the function of the hit `own`.
-    pub(crate) fn computation(&self, own: usize, code: &Range<usize>, end: usize) -> Computation {
-        let start = self.statement_around(own, code);
-        let call = self.call_of[own];
-        let first = start.or(self.calls[call].entry).unwrap_or(0).max(end.saturating_sub(SEARCHED_MAX));
-        let file = file_number(self.hits[own].probe);
-        let text = &self.sources.0[file].text[code.clone()];
-        let mut computation = Computation { start, reads: Vec::new(), results: Vec::new(), conditions: Vec::new() };
-        let mut known = Vec::new();
-        let mut methods = Vec::new();
-        for hit in (first..end).rev() {
-            let Hit { probe, .. } = self.hits[hit];
-            let Call { entry, caller } = self.calls[self.call_of[hit]];
-            let callee = entry.filter(|_| self.call_of[hit] != call).map(|entry| &self.probe(entry).kind);
-            match (callee, self.role(hit)) {
-                (Some(Kind::Function { name, .. }), role) => {
-                    let is_direct = caller.is_some_and(|caller| self.is_in_function_of(caller, own));
-                    if is_direct && text.contains(name.as_str()) && self.crate_of(hit) == self.crate_of(own) {
-                        methods.push(name);
-                        computation.results.extend((role == Some(Role::Result)).then_some(hit));
-                        computation.conditions.extend(self.is_condition(hit).then_some(hit));
-                    }
-                }
-                // Earlier iterations of a loop have computed other values, but all calls of a closure count.
-                (_, Some(Role::Inputs))
-                    if file_number(*probe) == file && (callee.is_some() || !known.contains(probe)) =>
-                {
-                    known.push(*probe);
-                    let is_inside = |spot: &Spot| {
-                        let named = self.named(*spot).filter(|named| named.place.part == probed::protocol::Part::Whole);
-                        named.is_some_and(|named| named.codes.iter().any(|own| code.contains(&own.start)))
-                    };
-                    computation.reads.extend(self.spots(hit).rev().filter(is_inside));
-                }
-                _ => {}
-            }
-        }
-        // A traced method reads the parts of its receiver that it needs.
-        let source = &self.sources.0[file].text;
-        let is_receiver = |read: &Range<usize>| {
-            let called = source[read.end..].trim_start().strip_prefix('.').and_then(|rest| rest.split_once('('));
-            called.is_some_and(|(method, _)| methods.iter().any(|name| *name == method))
-        };
-        let is_struct = |spot: Spot| self.text(spot).is_some_and(|text| text.contains(" { "));
-        computation
-            .reads
-            .retain(|it| !is_struct(*it) || !self.named(*it).is_some_and(|it| it.codes.iter().all(is_receiver)));
-        computation
-    }
-
-    /// Returns true if `call` is that of `hit`, or of a closure which that call defines.
-    fn is_in_function_of(&self, call: usize, hit: usize) -> bool {
-        let is_own = |entry: usize| {
-            let is_in_file = file_number(self.hits[entry].probe) == file_number(self.hits[hit].probe);
-            is_in_file && self.probe(entry).function == self.probe(hit).function
-        };
-        call == self.call_of[hit] || self.calls[call].entry.is_some_and(is_own)
-    }
-
     /// Returns the last statement that begins before `event`, and the hit after those that precede that event.
     pub(crate) fn statement_before(&self, event: u64) -> Option<(usize, usize)> {
         let end = self.hits.partition_point(|hit| hit.event < event);
         let last = end.checked_sub(1)?;
-        let is_step = |hit: &usize| matches!(self.probe(*hit).kind, Kind::Step { .. });
+        let is_step = |hit: &usize| self.is_step(*hit);
         // After a return, the caller's statement continues.
         let caller = self.calling_statement(last).filter(|_| self.hits[last].is_return).map(|(statement, _)| statement);
         caller.or_else(|| self.earlier_in_call(last).find(is_step)).or_else(|| (0..end).rfind(is_step)).zip(Some(end))

@@ -1,12 +1,12 @@
 //! Collects the values that the lines of a listing take from elsewhere.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use plumbing::listing_request::Turn;
 
-use super::links::Links;
 use super::reads::{Execution, Explainer, Read};
-use super::steps::Spot;
+use super::steps::{Spot, Steps};
 use crate::recorded::Recorded;
 
 /// The values from outside the listed work, in the order in which they are added.
@@ -14,29 +14,31 @@ pub(crate) struct Used<'u, 'r> {
     explainer: Explainer<'u, 'r>,
     /// The orders of the hits that are listed, for each turn.
     listed: Vec<(Turn, Range<u64>)>,
+    visited: BTreeSet<(Turn, Spot)>,
     pub(crate) values: Vec<Read<'r>>,
 }
 
 impl<'u, 'r> Used<'u, 'r> {
     pub(crate) fn new(recorded: &'u Recorded<'r>, listed: Vec<(Turn, Range<u64>)>) -> Self {
-        Self { explainer: Explainer::new(recorded), listed, values: Vec::new() }
+        Self { explainer: Explainer::new(recorded), listed, visited: BTreeSet::new(), values: Vec::new() }
     }
 
-    /// Adds the values that `roots` depend on, the latest read first.
-    pub(crate) fn add(&mut self, links: Links<'_, 'r>, roots: &[Spot]) {
-        links.walk(roots, |spot| {
-            let Some(read) = self.explainer.read(links.steps, spot) else { return true };
+    /// Adds the values that `root` depends on, the nearest first.
+    pub(crate) fn add(&mut self, steps: &Steps<'r>, root: Spot) {
+        steps.walk(&[root], |spot| {
+            if !self.visited.insert((steps.turn(), spot)) {
+                return false;
+            }
+            let Some(read) = self.explainer.read(steps, spot) else { return true };
             let target = read.provenance.target;
             if target.is_some_and(|target| self.is_listed(target)) {
                 return true;
             }
             // The listed lines may have written the same value again, and what they computed it from then matters too.
             let is_rewritten = read.rewrite.is_some_and(|last| self.is_listed(last));
-            // Without a source, only a field is known to come from elsewhere. The parts of a struct have their own rows.
-            let is_field = links.steps.named(spot).is_some_and(|named| !named.place.fields.is_empty());
-            let is_exact = target.is_some() && !read.provenance.is_inexact;
-            let is_worth_a_row = is_exact || (is_field || target.is_some()) && !read.text.contains(" { ");
-            if is_worth_a_row && !self.values.iter().any(|known| says_the_same(known, &read)) {
+            // The caller of an accessor reads the parts that it needs.
+            let is_lent = read.text.contains(" { ") && steps.is_returned(spot.hit);
+            if !is_lent && !self.values.iter().any(|known| says_the_same(known, &read)) {
                 self.values.push(read);
             }
             is_rewritten
@@ -52,10 +54,21 @@ impl<'u, 'r> Used<'u, 'r> {
 /// several names.
 fn says_the_same(known: &Read<'_>, other: &Read<'_>) -> bool {
     let is_part = known.label.strip_prefix(other.label).is_some_and(|rest| rest.starts_with(['.', '[']));
+    let is_renamed = other.provenance.has_traveled && !(known.label.contains('.') && other.label.contains('.'));
     match known.provenance.target {
         _ if is_part => true,
+        // Several elements often have the same value from the same line.
+        Some(own) if known.label == other.label && known.text == other.text => {
+            other.provenance.target.is_some_and(|target| (target.file, target.line) == (own.file, own.line))
+        }
         target if target != other.provenance.target => false,
-        Some(_) => known.text == other.text || other.provenance.is_inexact,
+        Some(_) if other.provenance.is_inexact => true,
+        // One literal sets many fields.
+        Some(_) => known.text == other.text && (is_renamed || last_name(known) == last_name(other)),
         None => known.label == other.label,
     }
+}
+
+fn last_name<'r>(read: &Read<'r>) -> &'r str {
+    read.label.rsplit('.').next().unwrap_or_default()
 }

@@ -8,12 +8,12 @@ use super::program::{Answer, SAMPLE};
 fn failure(name: &str, code: &str) -> Answer {
     let mut run = SAMPLE.run(name);
     let turns = vec![run.turn_of(code, Relevance::Stalled)];
-    run.ask(Question::Failure(Choice { turns, ..Choice::default() }))
+    run.ask(Question::Failure(Choice { turns, is_omission: true, ..Choice::default() }))
 }
 
 #[test]
 fn a_write_that_a_waiting_thread_has_missed_is_named() {
-    let listing = failure("unwoken", "while state.commit < 40").has(&["`applier` ran no further line"]);
+    let listing = failure("unwoken", "while state.commit < 40").has(&["`applier` runs no line after"]);
     listing.row("state.commit = 40", "state.commit = 40");
 }
 
@@ -24,6 +24,7 @@ fn a_write_that_a_waiting_thread_has_seen_is_not_called_missed() {
 
 #[test]
 fn each_branch_that_never_ran_is_named_once() {
-    let listing = failure("unwoken", "while state.commit < 40").has(&["Never ran in this run: `keep(\"applies\")` at"]);
+    let listing =
+        failure("unwoken", "while state.commit < 40").has(&["Never reached by traced code: `keep(\"applies\")` at"]);
     listing.lacks("and again").lacks("`changed.wait");
 }

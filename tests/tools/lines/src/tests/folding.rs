@@ -33,17 +33,19 @@ fn the_iteration_that_sends_is_not_folded() {
 #[test]
 fn a_listing_ends_at_its_mark() {
     let listing = SAMPLE.run("helpers").at("guard.term = 60").marks("guard.term = 60");
-    listing.has(&["Folded", "later lines"]).lacks("sorted");
+    listing.has(&["--verbose adds", "the folded lines"]).lacks("sorted");
 }
 
 #[test]
-fn a_related_turn_is_a_row_that_can_be_followed() {
+fn a_short_reaction_is_followed_by_one_related_turn_and_the_next_is_a_row() {
     let mut run = SAMPLE.run("fields");
     let marked = "state.log.len(), state.next.len()";
-    let turns = vec![run.turn_of(marked, Relevance::Marked), run.turn_of("push(7)", Relevance::Related)];
+    let mut turns = vec![run.turn_of(marked, Relevance::Marked)];
+    turns.extend(["push(7)", "state.term.max(2)"].map(|code| run.turn_of(code, Relevance::Related)));
     let listing = run.ask(Question::Failure(Choice { turns, mark: Some(SAMPLE.place(marked)), ..Choice::default() }));
-    let other = listing.has(&["Other turns behind the report:", "`appender` starts"]).row("", "push(7)");
-    run.ask(other).marks("push(7)");
+    let listing = listing.has(&["`appender` starts", "log: [] -> [7]", "Other turns", "`repeater` starts"]);
+    let other = listing.row("", "state.term.max(2)");
+    run.ask(other).marks("state.term.max(2)");
 }
 
 #[test]

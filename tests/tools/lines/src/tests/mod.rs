@@ -3,6 +3,7 @@
 mod absences;
 mod folding;
 mod generated;
+mod generated_trails;
 mod origins;
 mod page;
 mod program;

@@ -11,7 +11,21 @@ fn a_field_is_followed_to_an_assignment_a_literal_and_a_method() {
     listing.row("state.commit = 0", "commit: 0,");
     listing.row("state.log = [7]", "push(7)");
     listing.row("state.next = {1: 4}", "get_mut(&1)");
-    listing.has(&["state.term = 2", "last wrote the same value at 0.002"]).lacks("idler");
+    listing.lacks("idler");
+
+    let mut run = SAMPLE.run("fields");
+    run.request.is_verbose = true;
+    run.at("state.log.len(), state.next.len()").has(&["state.term = 2", "last wrote the same value at 0.002"]);
+}
+
+#[test]
+fn a_reset_to_the_same_value_is_the_source_of_that_value() {
+    SAMPLE.run("reset").at("state.commit + 15").row("state.commit = 1", r#""second election""#);
+}
+
+#[test]
+fn a_method_that_changes_a_field_through_a_guard_is_its_source() {
+    SAMPLE.run("reset").at("state.commit + 15").row("state.log = [16]", "push(16)");
 }
 
 #[test]
@@ -42,7 +56,7 @@ fn a_variable_is_followed_across_a_wait() {
 #[test]
 fn a_reply_is_followed_to_its_handler_and_from_there_to_the_request() {
     let mut run = SAMPLE.run("message");
-    let handler = run.at("reply.0 + 6").row("reply.0 = 8", "    (term, granted)");
+    let handler = run.at("reply.0 + 6").row("reply.0 = 8", "let term = asked - 1;");
     run.ask(handler).has(&["handles call 1", "let term = asked - 1;"]).row("asked = 9", r#"end.call("Vote""#);
 }
 
@@ -66,6 +80,23 @@ fn a_value_is_followed_through_a_channel_a_closure_and_a_spawn_and_so_is_the_oth
 }
 
 #[test]
+fn the_counter_of_a_loop_does_not_come_from_a_message() {
+    for code in ["round + 17", "position + 18"] {
+        SAMPLE.run("counters").at(code).lacks("sender.send");
+    }
+}
+
+#[test]
+fn a_value_is_followed_through_the_arms_of_select() {
+    SAMPLE.run("selected").at("taken.unwrap() + 20").row("taken = Ok(20)", "let offer = 19 + 1;");
+}
+
+#[test]
+fn a_captured_value_is_followed_in_the_first_turn_of_its_thread() {
+    SAMPLE.run("captured").at("good + 21").row("good = 9", "let good =");
+}
+
+#[test]
 fn a_restored_value_is_followed_to_its_save() {
     let listing = SAMPLE.run("restart").at("saved[0] + 7");
     listing.row("saved[0] = 4", "save(vec![vote + 1]");
@@ -75,14 +106,24 @@ fn a_restored_value_is_followed_to_its_save() {
 #[test]
 fn the_values_that_decide_come_first_and_the_rest_are_counted() {
     let listing = SAMPLE.run("many").at("keep(wide.a + 13)");
-    listing.has(&["These lines used: wide.a = 1", "wide.b = 2", "wide.j = 10", "; 2 values"]).lacks("\n  wide.c");
+    listing
+        .has(&["These lines used (--verbose adds 2 values", "wide.a = 1", "wide.b = 2", "wide.c = 3"])
+        .lacks("\n  wide.j");
 }
 
 #[test]
 fn the_writes_of_a_field_are_listed_and_lead_to_their_turns() {
     let mut run = SAMPLE.run("elements");
     let writes = run.ask(Question::Field("matched".to_owned(), None));
-    let writes = writes.has(&["The writes of `Peer.matched`", "main", "0", "first", "0 -> 5", "second", "0 -> 5"]);
+    let writes = writes.has(&[
+        "The writes of `Peer.matched`",
+        "main",
+        "0",
+        "first",
+        "0 -> 5 in `state.peers[0]`",
+        "second",
+        "0 -> 5 in `state.peers[1]`",
+    ]);
     run.further(&writes).marks("peer.matched = 5;");
 
     let mut run = SAMPLE.run("fields");

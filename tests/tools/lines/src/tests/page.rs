@@ -113,7 +113,7 @@ fn an_element_links_to_the_last_change_of_its_whole_collection() {
 #[test]
 fn a_value_links_to_its_sender_or_its_save() {
     let code = whole("message");
-    code.last_with("reply.0 + 6").follow("reply.0", "8 comes from the reply to call 1", "handles", "(term, granted)");
+    code.last_with("reply.0 + 6").follow("reply.0", "8 comes from the reply to call 1", "handles", "asked - 1");
     code.last_with("asked - 1").follow("asked", "9 comes from the request of call 1", "`asker`", "end.call(");
     let sentence = "true comes from a message on a channel";
     whole("channel").last_with("keep(own.is_stale)").follow("own.is_stale", sentence, "`late`", "is_stale: call == 2");

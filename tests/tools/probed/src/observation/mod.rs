@@ -122,11 +122,18 @@ impl Observer {
         }
         let writer_of = |position: usize, site: &Site| {
             let own = candidates[position].as_ref().map(|candidate| candidate.check(site));
+            // The object may have been moved into the variable after its field was written.
+            let by_name = matches!(own, Some(Writer::Variable(_))).then(|| self.ledger.by_name(site)).flatten();
+            let own = by_name.map(|it| it.check(site)).filter(|it| matches!(it, Writer::Known { .. })).or(own);
             let collection = || {
                 let collection = &candidates[position.checked_sub(1).filter(|_| places[position].is_in_element)?];
                 collection.as_ref()?.write.reshaped.map(Writer::Collection)
             };
-            own.filter(|own| *own != Writer::Unknown).or_else(collection).unwrap_or_default()
+            let whole = || self.ledger.last_whole_write(site).filter(|it| self.ledger.is_written_after(site, it.order));
+            let known = own.filter(|own| *own != Writer::Unknown).or_else(collection);
+            known
+                .or_else(|| whole().filter(|_| !places[position].is_in_element).map(Writer::Changed))
+                .unwrap_or_default()
         };
         let values = Vec::from_iter(sites.iter().enumerate().map(|(position, site)| writer_of(position, site)));
         sites.into_iter().zip(values).map(|(site, writer)| (site, Value { writer, ..Value::default() })).collect()

@@ -1,12 +1,7 @@
 //! Tests that the default listing of a bug whose cause is in an earlier turn shows that cause, or has a row that
 //! leads to it.
 
-use super::{Lab, Output, with_scratch_copy};
-
-/// Builds a solution with `changes`, and passes it to `check`.
-fn with_bug(solution: &str, changes: &[[&str; 3]], check: impl FnOnce(&Lab) -> Output + Send, snapshot: &str) {
-    with_scratch_copy(|copy| check(&Lab::of(copy, solution, changes)).fits_width().matches_snapshot(snapshot));
-}
+use super::{Lab, Output, with_bug};
 
 impl Lab {
     /// Writes the page with code for the listing `command`. `.ci/browser planted` follows its links.
@@ -104,7 +99,7 @@ fn the_term_of_a_vote_is_followed_to_the_server_that_has_built_the_reply() {
             "why initial_election_2a --seed 0 --line {}",
             lab.place("raft/src/election.rs", "== reply.term")
         ));
-        lab.go_further(&executions).has(&["reply.term = ", "#", "RequestVoteReply { term, granted }"]);
+        lab.go_further(&executions).has(&["reply.term = ", "#", "let term = state.term;"]);
         lab.list_failure("initial_election_2a").has(&built)
     };
     with_bug("raft", &changes, check, "old-term-in-vote");
@@ -124,7 +119,8 @@ fn an_answer_on_a_shared_channel_is_followed_to_the_turn_that_has_sent_it() {
     ];
     let check = |lab: &Lab| {
         // The premature reply is to an Append, so this answer is meant for another handler.
-        let listing = lab.list_failure("concurrent_3a").has(&["let command = decode("]).has(&["operation: Get"]);
+        let listing =
+            lab.list_failure("concurrent_3a").has(&["let command = decode("]).has(&["Operation::Get => self.values"]);
         listing.has(&["call.send(answer)"])
     };
     with_bug("service", &changes, check, "shared-channel");
@@ -180,18 +176,4 @@ fn a_thread_that_has_exited_is_listed_in_its_last_turn() {
     let check =
         |lab: &Lab| lab.run("why swarm_2c --seed 1 --lines").has(&["in its last turn"]).has(&["if true => return"]);
     with_bug("raft", &changes, check, "exited-applier");
-}
-
-#[test]
-#[ignore = "builds a scratch copy of the workspace"]
-fn a_write_that_does_not_wake_the_applier_is_named() {
-    let tick = "if state.role != Role::Leader && Instant::now() >= state.election_deadline {";
-    let quiet =
-        format!("if state.role == Role::Follower && Instant::now() < state.election_deadline {{ continue; }}\n{tick}");
-    let changes = [["replication.rs", "self.changed.notify_all();\n        reply", "reply"], ["lib.rs", tick, &quiet]];
-    let check = |lab: &Lab| {
-        let listing = lab.list_failure("basic_agree_2b").has(&["`applier` ran no further line"]);
-        listing.has(&["commit_index = 1", "#", "state.commit_index = state.commit_index.max("])
-    };
-    with_bug("raft", &changes, check, "unwoken-applier");
 }

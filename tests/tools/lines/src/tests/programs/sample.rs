@@ -18,6 +18,10 @@ pub fn run(name: &str) {
     let run: fn() = match name {
         "fields" => fields,
         "elements" => elements,
+        "reset" => reset,
+        "captured" => captured,
+        "counters" => counters,
+        "selected" => selected,
         "untraced" => untraced,
         "wait" => across_wait,
         "message" => message,
@@ -93,13 +97,21 @@ fn change(shared: &Arc<Mutex<State>>, name: &'static str, work: fn(&mut State)) 
 fn fields() {
     let shared = new_state();
     change(&shared, "voter", |state| state.term += 1);
-    change(&shared, "repeater", |state| state.term = state.term.max(2));
+    change(&shared, "repeater", |state| state.term = if state.term > 1 { state.term.max(2) } else { 0 });
     change(&shared, "appender", |state| state.log.push(7));
     change(&shared, "idler", |state| state.log.truncate(5));
     change(&shared, "lender", |state| *state.next.get_mut(&1).unwrap() = 4);
     change(&shared, "reader", |state| {
         keep((state.term, state.commit, state.log.len(), state.next.len()));
     });
+}
+
+fn reset() {
+    let shared = new_state();
+    change(&shared, "first election", |state| state.commit = 1);
+    change(&shared, "second election", |state| state.commit = 1);
+    shared.lock().log.push(16);
+    change(&shared, "reader", |state| keep((state.commit + 15, state.log.len())));
 }
 
 fn elements() {
@@ -193,6 +205,42 @@ fn channel() {
     thread::sleep(MILLISECOND);
     let own = receiver.recv().unwrap();
     keep(own.is_stale);
+}
+
+/// Counts messages, whose values equal the counts.
+fn counters() {
+    let (sender, receiver) = unbounded();
+    in_thread("producer", move || (0..4).for_each(|_| sender.send(1_usize).unwrap()));
+    for round in 0..2 {
+        keep(round + 17);
+        _ = receiver.recv();
+    }
+    for (position, _) in receiver.iter().enumerate() {
+        keep(position + 18);
+    }
+}
+
+fn captured() {
+    thread::sleep(MILLISECOND);
+    let good = double(2) + 5;
+    thread::spawn("child", move || {
+        keep(good + 21);
+        thread::sleep(MILLISECOND);
+    });
+    thread::sleep(MILLISECOND);
+}
+
+fn selected() {
+    let (sender, receiver) = bounded(1);
+    in_thread("producer", move || {
+        let offer = 19 + 1;
+        labsim::select! {
+            send(sender, offer) -> sent => keep(sent),
+        }
+    });
+    labsim::select! {
+        recv(receiver) -> taken => keep(taken.unwrap() + 20),
+    }
 }
 
 fn restart() {

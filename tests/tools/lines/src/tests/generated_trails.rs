@@ -1,0 +1,139 @@
+//! Checks the sources of values that a generated program passes through channels, captures, branches and maps.
+//!
+//! Each function passes on two equal numbers, which it swaps and replaces at random. Only their routes tell them apart.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use probed::protocol::Search;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+
+use super::program::Program;
+use crate::origins::reads::Explainer;
+use crate::origins::steps::Steps;
+use crate::recorded::settle;
+use crate::replay::Replay;
+
+const FUNCTIONS: usize = 150;
+const PRELUDE: &str = "\
+use std::collections::BTreeMap;
+use labsim::{channel::unbounded, select, thread};
+#[derive(Debug)] struct Pair { x: u8, y: u8 }
+#[derive(Debug)] enum Event { Both(u8, u8), Nested { pair: Pair } }
+fn keep(_: u8) {}
+fn wrap<T>(make: fn(u8, u8) -> T, x: u8, y: u8) -> T { make(x, y) }
+fn through<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    let (tx, rx) = unbounded();
+    thread::spawn(\"worker\", move || drop(tx.send(work())));
+    rx.recv().unwrap()
+}
+";
+/// Statements that set `a` to `X` and `b` to `Y`, each with true if a value must be followed through it.
+const HOPS: [(&str, bool); 14] = [
+    ("let (tx, rx) = unbounded(); tx.send((X, Y)).unwrap(); let (a, b) = rx.recv().unwrap();", true),
+    (
+        "let (tx, rx) = unbounded(); tx.send(X).unwrap(); tx.send(Y).unwrap(); let a = rx.recv().unwrap(); let b = rx.recv().unwrap();",
+        true,
+    ),
+    (
+        "let (tx, rx) = unbounded(); tx.send(X).unwrap(); tx.send(Y).unwrap(); let (a, b) = (rx.recv().unwrap(), rx.recv().unwrap());",
+        false,
+    ),
+    (
+        "let (tx, rx) = unbounded(); tx.send(wrap(Event::Both, X, Y)).unwrap(); let Ok(Event::Both(a, b)) = rx.recv() else { return };",
+        true,
+    ),
+    (
+        "let (tx, rx) = unbounded(); tx.send((Y, X)).unwrap(); let both = rx.recv().unwrap(); let (a, b) = (both.1, both.0);",
+        false,
+    ),
+    ("let Pair { x: a, y: b } = through(move || Pair { y: Y, x: X });", true),
+    (
+        "let Event::Nested { pair: Pair { x: a, y: b } } = through(move || Event::Nested { pair: Pair { x: X, y: Y } }) else { return };",
+        true,
+    ),
+    ("let (a, b) = if X == 9 { (Y, X) } else { (X, Y) };", true),
+    ("let (a, b) = match X { 0..9 => (X, Y), _ => (Y, X) };", true),
+    ("let first = move || (X, 0); let (b, a) = (Y, 7); let (a, _) = first();", true),
+    ("let Pair { x: a, y: b } = Pair { x: X, ..Pair { x: Y, y: Y } };", true),
+    (
+        "let mut pair = Pair { x: Y, y: X }; std::mem::swap(&mut pair.x, &mut pair.y); let Pair { x: a, y: b } = pair;",
+        false,
+    ),
+    ("let map = BTreeMap::from([(1, Y), (0, X)]); let (a, b) = (map[&0], map[&1]);", false),
+    (
+        "let map: BTreeMap<_, _> = [1, 0].into_iter().map(|key| match key {\n0 => (0, X),\n_ => (1, Y),\n}).collect();\n\
+      let (tx, rx) = unbounded(); for (_, value) in map { tx.send(value).unwrap(); }\n\
+      let a = rx.recv().unwrap(); let b = rx.recv().unwrap();",
+        false,
+    ),
+];
+
+/// What is true of one value.
+#[derive(Clone, Copy)]
+struct Value {
+    /// The line that has computed it.
+    source: usize,
+    /// False once it has passed a statement that it need not be followed through.
+    is_traceable: bool,
+}
+
+/// Returns the program's lines, the lines that compute a value, and the value that each `keep` reads.
+fn generate() -> (Vec<String>, BTreeSet<usize>, BTreeMap<usize, Value>) {
+    let mut random = ChaCha8Rng::seed_from_u64(1);
+    let mut lines = Vec::from_iter(PRELUDE.lines().map(str::to_owned));
+    let (mut sources, mut reads) = (BTreeSet::new(), BTreeMap::new());
+    for function in 0..FUNCTIONS {
+        lines.push(format!("fn f{function}() {{"));
+        let mut values = ["a", "b"].map(|name| {
+            lines.push(format!("let {name} = 1 + 1_u8;"));
+            sources.insert(lines.len());
+            Value { source: lines.len(), is_traceable: true }
+        });
+        // The last hop is a channel, so that both values come from elsewhere.
+        for hop in [random.random_range(0..HOPS.len()), random.random_range(0..HOPS.len()), 0] {
+            let (code, is_traceable) = HOPS[hop];
+            let [x, y] = if random.random_bool(0.5) { ["a", "b"] } else { ["b", "a"] };
+            values.rotate_left(usize::from(x == "b"));
+            values.iter_mut().for_each(|value| value.is_traceable &= is_traceable);
+            lines.extend(code.replace('X', x).replace('Y', y).lines().map(str::to_owned));
+        }
+        for (name, value) in ["a", "b"].into_iter().zip(values) {
+            lines.push(format!("keep({name});"));
+            reads.insert(lines.len(), value);
+        }
+        lines.push("}".to_owned());
+    }
+    let calls = (0..FUNCTIONS).map(|function| format!("thread::spawn(\"f\", f{function}).join().unwrap(); "));
+    lines.push(format!("pub fn run(_: &str) {{ {}}}", String::from_iter(calls)));
+    (lines, sources, reads)
+}
+
+#[test]
+#[ignore = "compiles a large program"]
+fn a_value_is_followed_to_its_own_source_and_never_to_an_equal_one() {
+    let (lines, sources, reads) = generate();
+    let program = Program::new("generated-trails", &lines.join("\n"));
+    let run = program.run("");
+    let mut replays = run.replays();
+    let turns = replays.record(&BTreeSet::new(), Search::Latest(usize::MAX)).unwrap().latest.last;
+
+    let plan = (BTreeSet::from_iter(turns), Search::Nothing);
+    let found = settle((&run.request, &program.sources), &mut replays, plan, |recorded| {
+        let mut explainer = Explainer::new(recorded);
+        let mut found = BTreeMap::new();
+        for trace in &recorded.recording.traces {
+            let steps = Steps::new(&program.sources, trace);
+            let own = explainer.reads(&steps).into_iter();
+            found.extend(own.map(|(spot, read)| (steps.line(spot), read.provenance.target.map(|target| target.line))));
+        }
+        found
+    });
+    let found = found.unwrap();
+    for (line, value) in reads {
+        let target = found[&line].expect("each value has traveled");
+        let context = lines[value.source - 1..line].join("\n");
+        let is_right = target == value.source || !value.is_traceable && !sources.contains(&target);
+        assert!(is_right, "line {line} is linked to line {target}, and not to the first of these:\n{context}");
+    }
+}
