@@ -91,14 +91,20 @@ pub(super) fn list(
         arguments: test.prefix(),
     });
     let page = page.map(|file| page_without_code(&file, is_opened, &report, &record, &turns)).transpose()?;
+    let question = match question {
+        // The page of a run that passes has code too, but no decisive turn.
+        Question::Failure if page.is_some() && report.run.finding().is_none() => request::Question::default(),
+        _ => resolved(question, &report, &record, &turns)?,
+    };
+    // The turns of a call take no value from a later event.
+    let last_event = match &question {
+        request::Question::Call(choice) if page.is_none() => choice.turns.iter().map(|it| it.moment.event).max(),
+        _ => None,
+    };
     hand_over(&Request {
-        question: match question {
-            // The page of a run that passes has code too, but no decisive turn.
-            Question::Failure if page.is_some() && report.run.finding().is_none() => request::Question::default(),
-            _ => resolved(question, &report, &record, &turns)?,
-        },
+        question,
         page,
-        inputs: turns.inputs(),
+        inputs: turns.inputs_until(last_event.map_or(u64::MAX, |event| event + CHECKPOINT_EVENTS)),
         folder: root.join(lab_folder()).join("lines"),
         root,
         build_options: options.iter().map(|option| option.to_string_lossy().into_owned()).collect(),

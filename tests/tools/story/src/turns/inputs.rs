@@ -14,11 +14,11 @@ use crate::events::sentences::{gist, quote, wakes_after};
 use crate::events::{Body, Event, Key};
 
 impl<'a> Turns<'a> {
-    /// Returns the inputs of all turns, in order.
-    pub fn inputs(&'a self) -> Vec<Input> {
+    /// Returns the inputs of all turns up to the event `last`, in order.
+    pub fn inputs_until(&'a self, last: u64) -> Vec<Input> {
         let mut inputs = Vec::new();
         let mut latest_of_threads = BTreeMap::new();
-        for event in &self.trace.events {
+        for event in self.trace.events.iter().take_while(|event| event.number <= last) {
             let previous = latest_of_threads.insert(event.thread, event);
             let Some(moment) = self.moment(event) else { continue };
 

@@ -43,5 +43,5 @@ fn main() {
     let turns = BTreeMap::from_iter(events.iter().map(|(event, turn, _)| (*event, *turn)));
     let checkpoints = BTreeMap::from_iter(events.iter().map(|(event, _, hash)| (*event, *hash)));
     let turn_of = |event| turns.get(&event).copied();
-    println!("{}", serde_json::to_string(&(story::Turns::new(&record, &turn_of).inputs(), checkpoints)).unwrap());
+    println!("{}", serde_json::to_string(&(story::Turns::new(&record, &turn_of).inputs_until(u64::MAX), checkpoints)).unwrap());
 }
