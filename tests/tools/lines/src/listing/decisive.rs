@@ -288,7 +288,8 @@ pub(super) fn own_work(recorded: &Recorded<'_>, candidate: &Candidate<'_>, steps
         .collect()
 }
 
-/// Returns the last conditions, changes and sends among the hits that are `meant`. Any of them may decide if no line is known to.
+/// Returns the last conditions, changes and sends among the hits that are `meant`. Any of them may decide if no
+/// line is known to.
 fn work_of(steps: &Steps<'_>, meant: &[bool]) -> Vec<Spot> {
     let sends = |hit: usize| steps.is_step(hit) && steps.calls_of(hit).any(|call| call.name == "send");
     let may_decide =

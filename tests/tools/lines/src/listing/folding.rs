@@ -114,7 +114,8 @@ impl Folding<'_> {
         let is_closure = matches!(self.sources.probe(call.first.probe).kind, Kind::Closure { .. });
         let decides = has_any(call, &self.focus.deciding) && (call.computes || call.has_effect);
         // A function that neither tests, returns nor changes anything may lack a statement.
-        let is_plain = |node: &Node<'_>| matches!(node, Node::Hit(hit) if hit.holds.is_none() && !matches!(self.sources.probe(hit.probe).values(), Some((Role::Result, _))));
+        let is_result = |hit: &Hit| matches!(self.sources.probe(hit.probe).values(), Some((Role::Result, _)));
+        let is_plain = |node: &Node<'_>| matches!(node, Node::Hit(hit) if hit.holds.is_none() && !is_result(hit));
         let is_useless = !call.assigns && call.last_event == Some(call.first.event) && call.nodes.iter().all(is_plain);
         match self.helpers {
             // A service's call into Raft matters only if the failure is about Raft.

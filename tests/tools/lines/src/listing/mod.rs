@@ -312,11 +312,15 @@ fn is_worth_a_row(Read { label, text, provenance, .. }: &Read<'_>) -> bool {
 
 /// Removes the last `values` until `most` are left, beginning with those whose turn an earlier one already leads to.
 fn with_most_turns<'a, 'r>(mut values: Vec<&'a Read<'r>>, most: usize) -> Vec<&'a Read<'r>> {
-    let turn_of = |read: &Read<'_>| read.provenance.target.map(|target| target.turn);
-    while values.len() > most {
-        let is_repeated = |it: &usize| values[..*it].iter().any(|earlier| turn_of(earlier) == turn_of(values[*it]));
-        values.remove((most / 2..values.len()).rfind(is_repeated).unwrap_or(values.len() - 1));
+    let mut turns = BTreeSet::new();
+    let is_repeated = |read: &&Read<'_>| !turns.insert(read.provenance.target.map(|target| target.turn));
+    let repeated = Vec::from_iter(values.iter().map(is_repeated));
+    for position in (most / 2..values.len()).rev().filter(|position| repeated[*position]) {
+        if values.len() > most {
+            values.remove(position);
+        }
     }
+    values.truncate(most);
     values
 }
 
