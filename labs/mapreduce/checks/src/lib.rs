@@ -70,6 +70,7 @@ register_lab! {
     limits: RunLimits::USUAL.with_time(director::RUN_TIME_MAX),
     page_script: concat!(
         include_str!("page/history.js"),
+        include_str!("page/tasks.js"),
         include_str!("page/look.js"),
         include_str!("page/chart.js"),
         include_str!("page/hooks.js"),

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use plumbing::listing_request::Request;
-use probed::protocol::{FieldPlan, FieldWrite, FieldWrites, Search};
+use probed::protocol::{FieldPlan, FieldWrite, FieldWrites, Search, Value};
 
 use crate::layout::{Table, counted, next_step, wrapped};
 use crate::notes::{Length, change_of};
-use crate::origins::elements::element_of;
+use crate::origins::reads::Explainer;
 use crate::origins::steps::Steps;
 use crate::recorded::{Recorded, settle};
 use crate::replay::Replay;
@@ -70,17 +70,22 @@ fn table_of(recorded: &Recorded<'_>, writes: &FieldWrites) -> Table {
         }
         // Only a turn that is kept shows which element it writes, and the whole of a long value.
         let steps = recorded.trace(point.turn).map(|trace| Steps::new(recorded.sources, trace));
-        let element = steps.and_then(|steps| element_of(recorded, &steps, steps.spot_of(*point)?));
-        let change = match change_of(value, length) {
-            Some(change) if *is_doubtful => format!("{change} (perhaps unchanged)"),
-            Some(change) => change,
-            None if *is_doubtful => "may change it".to_owned(),
-            None => "its value cannot be shown".to_owned(),
-        };
-        let change = element.map_or(change.clone(), |element| format!("{change}  {element}"));
+        let element = steps.and_then(|steps| Explainer::new(recorded).element_of(&steps, steps.spot_of(*point)?));
+        let change = description(value, *is_doubtful, element, length);
         table.add(point.at, actor, point.order, vec![recorded.sources.place_of_write(*point), change]);
     }
     table
+}
+
+/// Describes a write that leaves `value` in `element`. It `is_doubtful` if it may be a call that changes nothing.
+pub(crate) fn description(value: &Value, is_doubtful: bool, element: Option<String>, length: Length) -> String {
+    let change = match change_of(value, length) {
+        Some(change) if is_doubtful => format!("{change} (perhaps unchanged)"),
+        Some(change) => change,
+        None if is_doubtful => "may change it".to_owned(),
+        None => "its value cannot be shown".to_owned(),
+    };
+    element.map_or(change.clone(), |element| format!("{change}  {element}"))
 }
 
 fn summary(request: &Request, writes: &FieldWrites) -> String {

@@ -60,7 +60,7 @@ impl Length {
     }
 
     /// Writes the labs' own types as a report does.
-    fn plain(self, text: &str) -> String {
+    pub(crate) fn plain(self, text: &str) -> String {
         rewritten(text, &|part| {
             let Some(group) = Group::of(part) else {
                 return counted_bytes(part).filter(|_| self != Self::Whole && part.contains("\\x"));
@@ -119,12 +119,6 @@ impl Notes {
         let is_first = self.callee.is_none();
         self.callee.get_or_insert(call);
         is_first
-    }
-
-    /// Returns the notes for a page, which shows the values that the line reads by themselves.
-    pub(crate) fn without_inputs(&self) -> Self {
-        let indexes = self.inputs.iter().filter(|(input, _)| !input.contains(" = "));
-        Self { inputs: indexes.cloned().collect(), ..self.clone() }
     }
 
     /// Says that the next values are known only after the lines below this one have run. A pattern that is taken

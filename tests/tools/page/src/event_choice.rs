@@ -104,7 +104,7 @@ pub(crate) fn is_of_lab(event: &Event) -> bool {
 fn is_shown(event: &Event) -> bool {
     // A polling thread has thousands of timers that lead to nothing.
     let is_cause = event.kind == "timer" && event.number_of("led_to").is_some();
-    is_cause || SHOWN.contains(&event.kind) || is_of_lab(event)
+    is_cause || event.field("is_linked").is_some() || SHOWN.contains(&event.kind) || is_of_lab(event)
 }
 
 fn changes_state(event: &Event) -> bool {

@@ -16,8 +16,9 @@ use crate::event_choice::{Chosen, causes, choose, is_of_lab};
 
 /// The fields of the framework's events that are not written to the HTML page. `kind` is among them because a finding's
 /// field of that name would clash with the kind of its event.
-const LEFT_OUT: [&str; 22] = [
+const LEFT_OUT: [&str; 23] = [
     "digest",
+    "is_linked",
     "led_to",
     "decided_at",
     "delay_us",

@@ -10,18 +10,21 @@
 //! |---|---|
 //! | `event_choice.rs`, `event_packing.rs` | Choose the events that the page contains, and pack them into columns |
 //! | `commands.rs` | Finds the command of each log entry |
+//! | `scripts/elements.js` | Makes elements from text |
 //! | `scripts/data.js` | Unpacks the events |
 //! | `scripts/fold.js` | Computes every server's state after any given event |
 //! | `scripts/marks.js`, `axis.js`, `draw.js` | Select the diagram's elements, position them and render the SVG |
 //! | `scripts/columns.js`, `groups.js`, `parties.js` | Build the columns, contents and headers for named groups |
 //! | `scripts/lab_hooks.js` | Defines the extension points for lab scripts |
-//! | `scripts/calls.js`, `followed_call.js` | Trace a client call, its attempts and the related lab events |
+//! | `scripts/calls.js`, `following.js` | Trace a client's call, and follow it or one of the lab's own things |
 //! | `scripts/label_places.js` | Places the labels of arrows so that none overlap |
 //! | `scripts/about.js`, `event_words.js` | Describe a message or an event |
 //! | `scripts/log_scale.js`, `logs.js` | Compare the servers' logs, and draw them on one scale |
 //! | `scripts/states.js`, `story.js`, `locks.js`, `overview.js`, `events.js` | Render the panels around the diagram |
 //! | `scripts/inspector.js`, `*_sections.js` | Explain the selection, in one panel with a list of sections |
-//! | `scripts/code.js`, `code_rows.js` | Unpack the code that ran, if the page has it, and render the lines of a turn |
+//! | `scripts/code.js`, `stepping.js` | Unpack the code that ran, if the page has it, and say where each step leads |
+//! | `scripts/editor.js`, `source_lines.js`, `code_search.js` | Show and search the source files |
+//! | `scripts/code_values.js` | Shows the call stack and the selected line's values |
 //! | `scripts/causes.js` | Finds an event's causes and effects |
 //! | `scripts/what_if.js` | Generates a file that drops, delays or restores a message |
 //! | `scripts/tracks.js`, `timers.js`, `flights.js` | Track nodes, links, election timers and messages for the player |
@@ -29,7 +32,8 @@
 //! | `scripts/scene.js`, `stage.js`, `roster.js` | Compute a player frame, and render its SVG and the list of servers |
 //! | `scripts/player.js` | Controls playing, pausing, speed and stopping points |
 //! | `scripts/address.js` | Stores the selection and the view in the URL and the browser's history |
-//! | `scripts/main.js` | Connects the other scripts, and handles keyboard and mouse input |
+//! | `scripts/keyboard.js` | Decides which pane gets a key |
+//! | `scripts/main.js` | Connects the other scripts |
 //!
 //! Boundary: this crate only displays a run's record and story. It does not decide whether the run passed.
 
@@ -56,6 +60,7 @@ const STYLE: &str = concat!(
 );
 /// The page's JavaScript sources, in dependency order.
 const SCRIPTS: &[&str] = &[
+    include_str!("scripts/elements.js"),
     include_str!("scripts/data.js"),
     include_str!("scripts/fold.js"),
     include_str!("scripts/marks.js"),
@@ -73,14 +78,18 @@ const SCRIPTS: &[&str] = &[
     include_str!("scripts/states.js"),
     include_str!("scripts/parties.js"),
     include_str!("scripts/story.js"),
-    include_str!("scripts/followed_call.js"),
+    include_str!("scripts/following.js"),
     include_str!("scripts/event_words.js"),
     include_str!("scripts/causes.js"),
     include_str!("scripts/event_sections.js"),
     include_str!("scripts/message_sections.js"),
     include_str!("scripts/state_sections.js"),
     include_str!("scripts/code.js"),
-    include_str!("scripts/code_rows.js"),
+    include_str!("scripts/stepping.js"),
+    include_str!("scripts/source_lines.js"),
+    include_str!("scripts/code_search.js"),
+    include_str!("scripts/code_values.js"),
+    include_str!("scripts/editor.js"),
     include_str!("scripts/code_sections.js"),
     include_str!("scripts/inspector.js"),
     include_str!("scripts/overview.js"),
@@ -96,6 +105,7 @@ const SCRIPTS: &[&str] = &[
     include_str!("scripts/scene.js"),
     include_str!("scripts/player.js"),
     include_str!("scripts/address.js"),
+    include_str!("scripts/keyboard.js"),
     include_str!("scripts/main.js"),
 ];
 

@@ -1,6 +1,6 @@
 //! Defines what `lab why` asks of the program that lists a student's lines. It is passed in a temporary JSON file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -35,7 +35,7 @@ pub struct Request {
 }
 
 /// A run page that still lacks its code.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub struct Page {
     /// The ordinary page.
     pub html: String,
@@ -43,10 +43,14 @@ pub struct Page {
     pub path: PathBuf,
     /// True if a browser is to show it.
     pub is_opened: bool,
+    /// The turns of the events that the story and the warnings name.
+    pub cited: BTreeSet<Turn>,
     /// The events that have a turn, in order.
     pub moments: Vec<Moment>,
     /// The arrival of each request that its handler only passes on, and the moment at which another thread takes it.
     pub handovers: Vec<(u64, Moment)>,
+    /// Each moment at which a thread begins to work for another input, with the number of that input. They are in order.
+    pub shares: Vec<(Moment, u64)>,
 }
 
 /// How a program with probes repeats a run.

@@ -46,6 +46,11 @@ impl<'t> Group<'t> {
         }
     }
 
+    /// Returns each item's key, which is empty in a list or a tuple, and its value.
+    pub fn parts(&self) -> impl Iterator<Item = (&'t str, &'t str)> {
+        self.items.iter().map(|item| key_and_value(item)).map(|(key, value)| (key.trim_end_matches(": "), value))
+    }
+
     /// Returns true for a list, a set or a map.
     fn is_collection(&self) -> bool {
         let is_field = |item: &&str| item.split_once(": ").is_some_and(|(key, _)| key.starts_with(char::is_lowercase));

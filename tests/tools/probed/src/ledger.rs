@@ -20,7 +20,7 @@ use std::sync::Arc;
 use rangemap::RangeMap;
 
 use crate::debug_text::{Group, has_field};
-use crate::protocol::{Point, Writer};
+use crate::protocol::{FieldName, Point, Writer};
 use crate::type_names::Type;
 use crate::value_text::Text;
 
@@ -116,6 +116,12 @@ impl Write {
 }
 
 impl Site {
+    pub(crate) fn field_name(&self) -> Option<FieldName> {
+        let (owner, field) = self.fields.last()?;
+        let (owner, definition) = owner.definition?;
+        Some(FieldName { owner, name: definition.mentions.iter().position(|name| name == field)? })
+    }
+
     /// Returns the type of the outermost object that moves together with this place, unless that is a variable.
     fn object(&self) -> Option<&Type> {
         let itself = Some(&self.kind).filter(|kind| kind.definition.is_some());

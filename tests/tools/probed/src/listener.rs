@@ -40,7 +40,7 @@ struct Listener {
     found: Vec<Turn>,
     executions: Executions,
     latest: Ends<Turn>,
-    reached: Vec<Vec<bool>>,
+    reached: Vec<Vec<u64>>,
     /// True once the rest of the run can only add to `reached`.
     is_served: bool,
     watches_checkpoints: bool,
@@ -59,7 +59,7 @@ pub(crate) fn install(plan: &'static Plan) {
         found: Vec::new(),
         executions: Executions::default(),
         latest: Ends::default(),
-        reached: plan.probes.iter().map(|probes| vec![false; probes.len()]).collect(),
+        reached: plan.probes.iter().map(|probes| vec![0; probes.len()]).collect(),
         is_served: false,
         watches_checkpoints: false,
     });
@@ -123,7 +123,7 @@ impl Listener {
         };
         self.hits += 1;
         let (file, index) = probe_position(probe);
-        self.reached[file][index] = true;
+        self.reached[file][index] += 1;
         if self.is_served {
             return;
         }

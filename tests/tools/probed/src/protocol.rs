@@ -105,7 +105,7 @@ pub struct TypeDefinition {
     pub owner: String,
     /// The name of the type.
     pub name: String,
-    /// The identifiers in its definition, which include the types of its fields.
+    /// The identifiers in its definition, which include the names and types of its fields.
     pub mentions: Vec<String>,
     /// The traits that it derives.
     pub derives: Vec<String>,
@@ -191,8 +191,8 @@ pub struct Recording {
     pub fields: Vec<FieldWrites>,
     /// The result of [`Search::Latest`], with one item for each hit. It has no first items.
     pub latest: Ends<Turn>,
-    /// For each file, whether each of its probes was reached.
-    pub reached: Vec<Vec<bool>>,
+    /// For each file, the number of hits of each of its probes.
+    pub reached: Vec<Vec<u64>>,
     /// The values that have changed since a thread last read them, if the plan has all of its turns from then on.
     pub missed_changes: Vec<MissedChange>,
 }
@@ -283,6 +283,19 @@ pub struct Value {
     pub former: Former,
     /// For a read, its last traced write.
     pub writer: Writer,
+    /// The field that it is, if the student defines its type.
+    pub field: Option<FieldName>,
+    /// True if the hit has set it, or may have changed it.
+    pub is_written: bool,
+}
+
+/// A named field of one of the student's types.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct FieldName {
+    /// The position of the type among those of the plan.
+    pub owner: usize,
+    /// The position of the name among that type's `mentions`.
+    pub name: usize,
 }
 
 /// What a write has replaced.

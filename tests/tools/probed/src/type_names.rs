@@ -20,7 +20,8 @@ pub(crate) struct Type {
     pub(crate) path: &'static str,
     /// The last segment of `path`.
     pub(crate) name: &'static str,
-    pub(crate) definition: Option<&'static TypeDefinition>,
+    /// The student's definition, with its position.
+    pub(crate) definition: Option<(usize, &'static TypeDefinition)>,
     pub(crate) is_pointer: bool,
     /// True for a lock, a channel, an iterator, and anything that contains one.
     pub(crate) is_handle: bool,
@@ -56,7 +57,7 @@ impl Type {
         let target = target_of(whole);
         let path = head_of(target);
         let name = last_segment(path);
-        let is_meant = |it: &&TypeDefinition| it.name == name && path.split("::").next() == Some(&it.owner);
+        let is_meant = |it: &TypeDefinition| it.name == name && path.split("::").next() == Some(&it.owner);
         let is_handle = |path: &str| path.contains("::iter::") || HANDLES.iter().any(|it| path.ends_with(it));
 
         let mut contents = BTreeSet::new();
@@ -73,7 +74,7 @@ impl Type {
         Self {
             path,
             name,
-            definition: definitions.iter().find(is_meant),
+            definition: definitions.iter().enumerate().find(|(_, it)| is_meant(it)),
             is_pointer: target != whole,
             is_handle: paths_in(whole).filter(|path| is_of_library(path)).any(is_handle),
             is_plain: PLAIN.contains(&whole.trim_start_matches('&').trim_start_matches("mut ")),
@@ -84,7 +85,7 @@ impl Type {
     }
 
     pub(crate) fn derives(&self, name: &str) -> bool {
-        self.definition.is_some_and(|definition| definition.derives.iter().any(|it| it == name))
+        self.definition.is_some_and(|(_, definition)| definition.derives.iter().any(|it| it == name))
     }
 }
 

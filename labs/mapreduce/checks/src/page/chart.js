@@ -3,7 +3,7 @@
 
 /**
  * @typedef {{ x: number, width: number }} Extent In pixels from the left edge of the first strip.
- * @typedef {Span & Extent & { look: string, about: string, worker?: string, isKilled?: boolean }} Bar
+ * @typedef {Span & Extent & { look: string, about: string, worker?: string, isKilled?: boolean, event?: RunEvent }} Bar
  */
 
 const MARGIN = 8;
@@ -56,14 +56,14 @@ const chartOf = (run, job) => {
 
   /** @type {(task: typeof tasks[0]) => Bar[]} */
   const barsOf = ({ phase, number, x, width: room }) => {
-    const subject = phase === "map" ? `map of ${job.inputs[number]}` : `reduce of partition ${number}`;
+    const subject = taskName(job, phase, number);
     const own = attempts.filter(({ from }) => from.function === phase && from.task === number);
     const laneWidth = room / (1 + Math.max(0, ...own.map(({ lane }) => lane)));
     const ofAttempts = own.flatMap(({ from, to, lane, pauses, isKilled }, index) => {
       const worker = nameOf(run, from.node);
       const about = `${subject}: attempt ${index + 1} of ${own.length}, by ${worker}`;
       const tint = `w${Number(worker.slice(1)) % WORKER_TINTS}`;
-      const bar = { x: x + lane * laneWidth, width: laneWidth, worker };
+      const bar = { x: x + lane * laneWidth, width: laneWidth, worker, event: from };
       return [
         { ...bar, from, to, isKilled, look: `attempt ${tint}`, about: isKilled ? `${about} until killed` : about },
         ...pauses.map((pause) => ({ ...bar, ...pause, look: `asleep ${tint}`, about: `${about}, which is paused` })),
@@ -93,7 +93,7 @@ const chartOf = (run, job) => {
       }
       if (bar.isKilled) add("text", { class: "killed", x: middle, y: to + 12 }, "\u2716");
     };
-    return { from, to, draw, about: bar.about + times };
+    return { from, to, draw, about: bar.about + times, event: bar.event };
   };
 
   /** @type {(event: RunEvent, axis: ChartAxis) => Shape} */

@@ -4,8 +4,9 @@
 
 /**
  * @typedef {{ from: RunEvent, to?: RunEvent }} Span Without `to`, it lasts until the run ends.
- * @typedef {Span & { lane: number, pauses: Span[], isKilled: boolean }} Attempt One worker's calls for one task, and
- *   the writes that follow them. Attempts that overlap have different lanes.
+ * @typedef {Span & { lane: number, pauses: Span[], isKilled: boolean, events: RunEvent[] }} Attempt One worker's calls
+ *   for one task, and the writes that follow them. Attempts that overlap have different lanes. `events` has what
+ *   happens to the attempt after it begins, without the single calls of reduce.
  * @typedef {{ state: "given" | "missing" | "empty" | "emptied" | "half written" | "written", size: number }} Contents
  * @typedef {Span & Contents & { name: string, inode?: number }} FilePeriod
  */
@@ -40,15 +41,18 @@ const attemptsOf = (run) => {
       open.delete(node);
       if (event.kind !== "task") continue;
       const taken = [...open.values()].filter(({ from }) => isSameTask(from, event)).map(({ lane }) => lane);
-      const begun = { from: event, lane: 0, pauses: [], isKilled: false };
+      const begun = { from: event, lane: 0, pauses: [], isKilled: false, events: [] };
       while (taken.includes(begun.lane)) begun.lane += 1;
       attempts.push(begun);
       open.set(node, begun);
     } else if (event.kind === "task" || event.kind === "pause") {
       attempt.to = undefined;
-      if (event.kind === "pause") attempt.pauses.push({ from: event });
+      if (event.kind !== "pause") continue;
+      attempt.pauses.push({ from: event });
+      attempt.events.push(event);
     } else if (["task_end", "file", "resume", "crash"].includes(event.kind)) {
       attempt.to = event;
+      if (event.function !== "reduce") attempt.events.push(event);
       for (const pause of attempt.pauses) pause.to ??= event;
       if (event.kind !== "crash") continue;
       // A worker that has returned crashes its own node, without a fault.

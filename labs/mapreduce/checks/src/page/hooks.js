@@ -6,6 +6,7 @@
 const labelsOf = (event) => {
   const { kind, operation, name, to, inode, size } = event;
   if (kind === "task") return [`${event.function}(${JSON.stringify(event.subject)})`, event.function];
+  if (kind === "task_end") return [`${event.function}(${JSON.stringify(event.subject)}) returns`];
   if (kind === "fault_of_worker") return [event.narration, event.narration.replace(/^The (test \w+ \w+).*/s, "$1")];
   if (kind !== "file" || operation === "list") return undefined;
   if (inode === undefined) return [`cannot ${operation} ${name}: missing`, `no ${name}`];
@@ -25,6 +26,7 @@ extendPage((run) => {
     legend: LEGEND,
     labels: labelsOf,
     role: (node) => (groupOf(run, node) ? "coordinator" : "worker"),
+    things: { noun: "task", all: tasksOf(run, job) },
     chart: chartOf(run, job),
   };
 });

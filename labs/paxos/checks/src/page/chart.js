@@ -79,7 +79,7 @@ const chartOf = (run, histories) => {
     const what = bar.look === "promised" ? `ballot ${bar.from.ballot}` : proposalOf(bar.from);
     const about = `key ${JSON.stringify(bar.from.key)}: ${nameOf(run, bar.from.node)} has ${bar.look} ${what}`;
     const box = { x: left + bar.x, y: from, width: bar.width, height: to - from };
-    return { from, to, about, draw: (add) => add("rect", { ...box, class: `${bar.look} ${tintOf(bar.from)}` }) };
+    return { from, to, about, event: bar.from, draw: (add) => add("rect", { ...box, class: `${bar.look} ${tintOf(bar.from)}` }) };
   };
 
   /** @type {(event: RunEvent, place: { x: number, panelX: number }, axis: ChartAxis) => Shape} */

@@ -23,6 +23,7 @@ extendPage((run) => {
     style: STYLE,
     legend: shown.length < keys.length ? [[notice], ...LEGEND] : LEGEND,
     labels: (event) => (event.kind === "ballot" ? labelsOf(event) : undefined),
+    things: { noun: "ballot", all: ballotsOf(run, ballots) },
     chart: chartOf(run, shown.map((key) => historyOf(ballots, key, acceptorCount))),
   };
 });

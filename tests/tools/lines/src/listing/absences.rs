@@ -92,10 +92,10 @@ fn unreached_in<'r>(recorded: &Recorded<'r>, file: usize, function: usize) -> im
     probes.filter_map(move |(index, probe)| {
         let continues =
             |(code, nesting): &(Range<usize>, usize)| code.contains(&probe.code.start) || probe.nesting >= *nesting;
-        if !reached[index] && stretch.as_ref().is_some_and(continues) {
+        if reached[index] == 0 && stretch.as_ref().is_some_and(continues) {
             return None;
         }
-        stretch = (!reached[index]).then(|| (probe.code.clone(), probe.nesting));
-        (!reached[index]).then_some(probe)
+        stretch = (reached[index] == 0).then(|| (probe.code.clone(), probe.nesting));
+        (reached[index] == 0).then_some(probe)
     })
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use plumbing::listing_request::Turn;
 
 use super::folding::{Focus, Folding, Helpers, Path};
-use super::rows::{Content, Folder, Row};
+use super::rows::{Content, Folder, GAP, Row};
 use super::sections::nodes_of;
 use super::text::heading;
 use super::{Examined, Lister, VALUE_ROWS, is_worth_a_row, table};
@@ -19,8 +19,6 @@ pub(crate) struct Outline {
     /// The marked line of the decisive turn, or else its first line.
     pub(crate) start: Execution,
     pub(crate) is_marked: bool,
-    /// The heading of that turn.
-    pub(crate) heading: String,
     /// The rows that a listing shows of that turn.
     pub(crate) rows: Vec<Row>,
     /// The sentence about each value that has an origin, and the line that it is about.
@@ -53,7 +51,6 @@ impl<'l, 'r> Lister<'l, 'r> {
         Some(Outline {
             start: Execution { turn: steps.turn(), file, line, order: start.orders[0], at: start.at },
             is_marked: marked.is_some(),
-            heading: heading(steps.sources, part.trace, &rows, &part.cause),
             turns: cited.into_iter().chain(origins.iter().map(|(_, origin)| origin.turn)).collect(),
             origins,
             rows,
@@ -61,40 +58,35 @@ impl<'l, 'r> Lister<'l, 'r> {
     }
 }
 
-/// Returns all rows of a turn, each with true if a listing shows it. For the decisive turn, those are `listed`.
-pub(crate) fn all_rows(steps: &Steps<'_>, listed: Option<&[Row]>) -> Vec<(Row, bool)> {
-    let nodes = nodes_of(steps, None);
+/// Returns a row for each line that a turn executes. A listing shows the rows `listed` of the decisive turn.
+pub(crate) fn all_rows(steps: &Steps<'_>, listed: &[Row]) -> Vec<Row> {
     let focus = Focus::default();
-    let fold = |helpers| {
-        let folding = Folding { sources: steps.sources, focus: &focus, helpers, shown: Path::new() };
-        Folder::fold(steps.sources, folding, Length::Brief, &nodes)
-    };
-    let key = |row: &Row| (row.orders[0], row.place());
-    let shown = match listed {
-        Some(rows) => BTreeSet::from_iter(rows.iter().map(key)),
-        None => fold(Helpers::Changing).iter().map(key).collect(),
-    };
-    let with_flag = |row: Row| {
-        let is_shown = shown.contains(&key(&row));
-        (row, is_shown)
-    };
-    let mut rows = Vec::from_iter(fold(Helpers::All).into_iter().map(with_flag));
+    let folding = Folding { sources: steps.sources, focus: &focus, helpers: Helpers::All, shown: Path::new() };
+    let mut rows = Folder::fold(steps.sources, folding, Length::Brief, &nodes_of(steps, None));
+    rows.retain(|row| row.place().is_some());
 
     // The decisive turn has further notes, such as what the report misses, and a remark about how it ends.
-    for own in listed.unwrap_or_default() {
-        match (&own.content, rows.iter_mut().find(|(row, _)| key(row) == key(own))) {
-            (Content::Code { notes, .. }, Some((Row { content: Content::Code { notes: known, .. }, .. }, _))) => {
-                known.clone_from(notes);
-            }
-            (Content::Panic(_), None) => rows.push((own.clone(), true)),
+    for own in listed {
+        let is_same = |row: &&mut Row| (row.orders[0], row.place()) == (own.orders[0], own.place());
+        match &own.content {
+            Content::Code { .. } if let Some(row) = rows.iter_mut().find(is_same) => row.content = own.content.clone(),
+            Content::Panic(_) => add_remark(rows.last_mut(), own.content.remark()),
             _ => {}
         }
     }
+    let after_gap = steps.trace.hits.last.front().filter(|_| steps.trace.hits.omitted > 0);
+    let before_gap = after_gap.and_then(|next| rows.iter_mut().rfind(|row| row.orders[0] < next.order));
+    add_remark(before_gap, Some(GAP.to_owned()));
     rows
 }
 
-/// Says when and where the turn of `steps` runs, and why. `rows` are all of its rows.
-pub(crate) fn heading_of(recorded: &Recorded<'_>, steps: &Steps<'_>, rows: &[(Row, bool)]) -> String {
-    let rows = Vec::from_iter(rows.iter().map(|(row, _)| row.clone()));
-    heading(steps.sources, steps.trace, &rows, recorded.cause(steps.turn(), steps.hits[0].event))
+fn add_remark(row: Option<&mut Row>, remark: Option<String>) {
+    if let Some((Row { content: Content::Code { notes, .. }, .. }, remark)) = row.zip(remark) {
+        notes.add_remark(remark);
+    }
+}
+
+/// Says when and where some `rows` of the turn of `steps` run, and why it runs at `event`.
+pub(crate) fn heading_of(recorded: &Recorded<'_>, steps: &Steps<'_>, rows: &[Row], event: u64) -> String {
+    heading(steps.sources, steps.trace, rows, recorded.cause(steps.turn(), event))
 }

@@ -13,6 +13,8 @@ use crate::notes::{Length, Notes, call_of};
 use crate::probe::{Kind, Probe, Role};
 use crate::source::{Sources, file_number, in_same_file};
 
+pub(super) const GAP: &str = "the middle of this turn is too long to record";
+
 #[derive(Clone)]
 pub(crate) struct Row {
     /// The orders of the row's hits. There is at least one.
@@ -119,7 +121,7 @@ impl<'f, 's> Folder<'f, 's> {
                 Node::Return => *scope = Scope::default(),
                 Node::Gap(next) => {
                     *scope = Scope::default();
-                    self.push(next, 0, 0, Content::Remark("the middle of this turn is too long to record".to_owned()));
+                    self.push(next, 0, 0, Content::Remark(GAP.to_owned()));
                 }
             }
         }

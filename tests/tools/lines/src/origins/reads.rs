@@ -54,7 +54,7 @@ pub(crate) struct Provenance {
 /// Explains values. It asks `recorded` for the turn of each sender.
 pub(crate) struct Explainer<'e, 'r> {
     recorded: &'e Recorded<'r>,
-    trails: Trails<'e, 'r>,
+    pub(super) trails: Trails<'e, 'r>,
 }
 
 impl Execution {

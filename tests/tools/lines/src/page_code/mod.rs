@@ -1,15 +1,30 @@
 //! Implements `--html` and `--open`, which put the code that ran on the run page.
 //!
-//! This file decides which turns the page holds, and `packing.rs` converts them to the page's data. Their rows, notes
-//! and claims are those of a listing.
+//! This file decides which turns the page holds. Their rows, notes and claims are those of a listing.
+//!
+//! | File | Purpose |
+//! |---|---|
+//! | `packing.rs` | Assembles the page's data |
+//! | `rows.rs` | Numbers the rows of all turns, and finds the row of a hit or an event |
+//! | `files.rs`, `colors.rs` | Describe the source files, with their counts and their syntax colors |
+//! | `stacks.rs` | Finds the calls around each row |
+//! | `values.rs` | Describes the values of each row |
+//! | `writes.rs` | Collects the writes of each field |
 
+mod colors;
+mod files;
 mod packing;
+mod pool;
+mod rows;
+mod stacks;
+mod values;
+mod writes;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
-use plumbing::listing_request::{Moment, Page, Request, Turn};
+use plumbing::listing_request::{Page, Request, Turn};
 use plumbing::output_file::{FileKind, OutputFile};
-use probed::protocol::Search;
+use probed::protocol::{Recording, Search};
 use serde_json::Value;
 
 use crate::listing::{Lister, settle_with};
@@ -18,16 +33,8 @@ use crate::origins::steps::Steps;
 use crate::replay::Replay;
 use crate::source::Sources;
 
-/// A page holds the turns of this many of the run's last probe hits. A line has about four.
+/// A page holds the turns of this many of the run's last probe hits.
 pub(crate) const HITS_MAX: usize = 200_000;
-
-/// What a page lacks of a long run.
-struct Omission {
-    /// The limit that the run exceeds.
-    hits_max: usize,
-    /// The turns that have the last hits, with one item for each hit.
-    latest: VecDeque<Turn>,
-}
 
 /// Returns the file for `page`, which `lab` has already checked.
 pub(crate) fn file_of(page: &Page) -> Result<OutputFile, String> {
@@ -36,7 +43,7 @@ pub(crate) fn file_of(page: &Page) -> Result<OutputFile, String> {
 
 /// Writes `page` with its code, and opens it if that is wanted.
 pub(crate) fn write(request: &Request, page: &Page, sources: &Sources, replays: &mut dyn Replay) -> Result<(), String> {
-    let code = code(request, sources, (&page.moments, &page.handovers), HITS_MAX, replays)?;
+    let code = code(request, sources, page, HITS_MAX, replays)?;
     let file = file_of(page)?;
     file.write(|to| to.write_all(page::with_code(&page.html, &code.to_string()).as_bytes()))?;
     let path = page.path.display();
@@ -45,25 +52,25 @@ pub(crate) fn write(request: &Request, page: &Page, sources: &Sources, replays: 
     } else if !file.is_standard_output() {
         crate::note(&format!("note: the run page with this code is {path}"));
     }
+    crate::note("note: that page contains your whole source files, so share it only where you may share your solution");
     Ok(())
 }
 
 /// Returns the data of the turns that have any of the last `hits_max` hits, of the cited turns, and of their writers.
-/// `events` are the moments and the handovers of a [`Page`].
 pub(crate) fn code(
     request: &Request,
     sources: &Sources,
-    events: (&[Moment], &[(u64, Moment)]),
+    page: &Page,
     hits_max: usize,
     replays: &mut dyn Replay,
 ) -> Result<Value, String> {
-    let latest = replays.record(&BTreeSet::new(), Search::Latest(hits_max))?.latest;
-    let mut turns = settle_with(request, sources, replays, BTreeSet::new(), cited_turns_and_writers)?;
+    let Recording { latest, reached, .. } = replays.record(&BTreeSet::new(), Search::Latest(hits_max))?;
+    let mut turns = settle_with(request, sources, replays, page.cited.clone(), cited_turns_and_writers)?;
     turns.extend(latest.iter());
-    let omission = (latest.omitted > 0).then_some(Omission { hits_max, latest: latest.last });
+    let omission = (latest.omitted > 0).then_some(&latest.last);
     settle_with(request, sources, replays, turns, |lister| {
         let recorded = lister.recorded();
-        let code = packing::pack(recorded, lister.outline().as_ref(), events, omission.as_ref());
+        let code = packing::pack(recorded, lister.outline().as_ref(), page, &reached, omission);
         // The last turns of a long run have writers too, but following those would never end.
         recorded.forget_missing();
         code

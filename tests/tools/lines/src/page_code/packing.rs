@@ -1,278 +1,208 @@
-//! Converts the recorded turns to the data that the page's `scripts/code.js` describes and reads.
+//! Assembles the data that the page's `scripts/code.js` describes and reads.
 
-use std::collections::{BTreeMap, HashMap};
-use std::ops::Range;
-use std::time::Duration;
+use std::collections::{BTreeMap, VecDeque};
 
-use plumbing::listing_request::{Moment, Turn};
+use plumbing::listing_request::{Moment, Page, Turn};
+use probed::protocol::Hit;
 use serde_json::{Value, json};
 
-use super::Omission;
+use super::files;
+use super::pool::Pool;
+use super::rows::{Listed, Rows};
+use super::stacks::Stacks;
+use super::values::Values;
 use crate::layout::seconds;
-use crate::listing::outline::{Outline, all_rows, heading_of};
-use crate::listing::rows::{Content, Row};
+use crate::listing::outline::{Outline, heading_of};
+use crate::listing::rows::Content;
 use crate::notes::Length;
-use crate::origins::reads::{Execution, Explainer, Read};
-use crate::origins::steps::{Spot, Steps};
 use crate::recorded::Recorded;
-use crate::source::Sources;
-
-/// The most values of one row. A closure on its line may be called many times.
-const READS_MAX: usize = 12;
-/// The most characters of a value.
-const VALUE_CHARS_MAX: usize = 80;
 
 /// The numbers of each turn's events.
 type Events = BTreeMap<Turn, Vec<u64>>;
 
-/// A turn with its rows, each with true if it is shown at first.
-struct Listed<'r> {
-    steps: Steps<'r>,
-    rows: Vec<(Row, bool)>,
-    /// The number of its first row. Rows are numbered across all turns.
-    first_row: usize,
-}
-
-struct Packer {
-    /// The number of the row of each hit.
-    rows: BTreeMap<Execution, usize>,
-    /// For each file, the positions at which its lines end.
-    line_ends: Vec<Vec<usize>>,
-    texts: Pool,
-    /// A thread that polls executes the same rows again and again.
+struct Packer<'p, 'r> {
+    recorded: &'p Recorded<'r>,
+    rows: &'p Rows<'r>,
+    /// The turns that have any rows.
+    turns: BTreeMap<Turn, &'p Listed<'r>>,
+    events: Events,
+    /// The position of each share of a reaction, by its thread and its first event.
+    shares: BTreeMap<(u32, u64), usize>,
+    stacks: Stacks<'r>,
+    values: Values<'p, 'r>,
+    /// The different rows and calls.
     shapes: Pool,
 }
 
-/// Items that are stored once each, and referred to by their positions.
-#[derive(Default)]
-struct Pool {
-    items: Vec<Value>,
-    numbers: HashMap<Value, usize>,
-}
-
+/// `reached` has the number of hits of each probe. If the run is too long, `latest` has the turns of its last hits.
 pub(super) fn pack(
     recorded: &Recorded<'_>,
     outline: Option<&Outline>,
-    (moments, handovers): (&[Moment], &[(u64, Moment)]),
-    omission: Option<&Omission>,
+    page: &Page,
+    reached: &[Vec<u64>],
+    latest: Option<&VecDeque<Turn>>,
 ) -> Value {
-    let turns = listed_turns(recorded, outline);
-    let mut packer = Packer::new(recorded, &turns);
+    let rows = &Rows::new(recorded, outline);
+    let omitted = omitted_part(&rows.turns, latest);
+    let listed = Vec::from_iter(rows.turns.iter().filter(|listed| !listed.rows.is_empty()));
     let mut events = Events::new();
-    for moment in moments {
+    for moment in &page.moments {
         events.entry(moment.turn).or_default().push(moment.event);
     }
-
-    let mut explainer = Explainer::new(recorded);
-    let packed = Vec::from_iter(turns.iter().map(|listed| {
-        let Listed { steps, .. } = listed;
-        let turn = steps.turn();
-        let decisive = outline.filter(|outline| outline.start.turn == turn);
-        let own_events = events.get(&turn).into_iter().flatten();
-        json!({
-            "heading": decisive.map_or_else(|| heading_of(recorded, steps, &listed.rows), |outline| outline.heading.clone()),
-            "node": turn.node,
-            "first": [steps.hits[0].order, steps.hits[0].at.as_micros() as u64, steps.hits[0].event],
-            "is_copy": turn.copy != 0,
-            "events": Vec::from_iter(own_events.flat_map(|event| [*event, packer.row_at(listed, *event) as u64])),
-            "rows": packer.pack_rows(listed, explainer.reads(steps)),
-        })
-    }));
-
+    let mut packer = Packer {
+        recorded,
+        rows,
+        turns: listed.iter().map(|listed| (listed.steps.turn(), *listed)).collect(),
+        events,
+        shares: page.shares.iter().map(|(first, _)| (first.turn.thread, first.event)).zip(0..).collect(),
+        stacks: Stacks::new(rows, omitted.as_ref().map_or(0, |(whole, _)| whole.order)),
+        values: Values::new(recorded, rows),
+        shapes: Pool::default(),
+    };
     let origins = outline.iter().flat_map(|outline| &outline.origins);
-    let origins = origins.filter_map(|(sentence, origin)| Some(json!([sentence, packer.row_of(*origin)?])));
-    let files = recorded.sources.0.iter().map(|file| json!([recorded.sources.short_name(file), file.path, file.text]));
-    json!({
-        "files": Vec::from_iter(files),
-        "turns": packed,
-        "start": outline.and_then(|outline| packer.row_of(outline.start)),
+    let origins = origins.filter_map(|(sentence, origin)| Some((sentence, rows.of(*origin)?)));
+    let mut code = json!({
+        "start": outline.and_then(|outline| rows.of(outline.start)),
         "is_marked": outline.is_some_and(|outline| outline.is_marked),
-        "spawned": packer.spawned_events(recorded, &turns, &events),
-        "handled": packer.handlers(&turns, handovers),
+        "inputs": Vec::from_iter(page.shares.iter().map(|(_, input)| input)),
+        "spawned": packer.spawned_events(),
+        "handled": packer.handlers(&page.handovers),
         "origins": Vec::from_iter(origins),
-        "omission": pack_omission(&turns, omission),
-        "texts": packer.texts.items,
-        "shapes": packer.shapes.items,
-    })
+        "omission": omitted.map(|(whole, sentence)| json!({"at": whole.at.as_micros() as u64, "sentence": sentence})),
+    });
+    // `json!` would copy these large parts.
+    code["turns"] = listed.iter().map(|listed| packer.turn(listed)).collect();
+    code["files"] = files::pack(recorded.sources, reached).into();
+    code["fields"] = packer.values.writes.pack(recorded.sources).into();
+    code["texts"] = packer.values.texts.items.into();
+    code["trees"] = packer.values.trees.items.into();
+    code["shapes"] = packer.shapes.items.into();
+    code
 }
 
-/// Returns the turns that have any rows, in the order in which they begin.
-fn listed_turns<'r>(recorded: &Recorded<'r>, outline: Option<&Outline>) -> Vec<Listed<'r>> {
-    let mut traces = Vec::from_iter(&recorded.recording.traces);
-    traces.sort_by_key(|trace| trace.hits.first[0].order);
-    let mut turns = Vec::new();
-    let mut first_row = 0;
-    for trace in traces {
-        let steps = Steps::new(recorded.sources, trace);
-        let decisive = outline.filter(|outline| outline.start.turn == trace.turn);
-        let rows = all_rows(&steps, decisive.map(|outline| &outline.rows[..]));
-        let count = rows.len();
-        if count > 0 {
-            turns.push(Listed { steps, rows, first_row });
-        }
-        first_row += count;
-    }
-    turns
-}
-
-/// Says from where on the page has every hit, unless it has them all.
-fn pack_omission(turns: &[Listed<'_>], omission: Option<&Omission>) -> Option<Value> {
+/// Returns the hit from which on the page has every hit, and a sentence about the rest, unless it has them all.
+fn omitted_part<'r>(turns: &[Listed<'r>], latest: Option<&VecDeque<Turn>>) -> Option<(&'r Hit, String)> {
     let own = Vec::from_iter(turns.iter().map(|listed| listed.steps.trace).filter(|trace| trace.turn.copy == 0));
     // The middle of a very long turn is not recorded.
     let gaps = own.iter().filter(|trace| trace.hits.omitted > 0).filter_map(|trace| trace.hits.last.front());
     // The limit usually falls inside a turn, and the turns that have interrupted that one may be missing.
-    let first_of_last = omission.and_then(|omission| {
-        let first = omission.latest.iter().find_map(|turn| own.iter().find(|trace| trace.turn == *turn))?;
+    let first_of_last = latest.and_then(|latest| {
+        let first = latest.iter().find_map(|turn| own.iter().find(|trace| trace.turn == *turn))?;
         first.hits.iter().next_back()
     });
     let whole = gaps.chain(first_of_last).max_by_key(|hit| hit.order)?;
-    let sentence = match omission {
-        Some(Omission { hits_max, .. }) => format!(
-            "A page holds the last {hits_max} probe hits of a run. Before {} s, this page has only the turns that the \
-             report cites, and the writers of their values.",
+    let sentence = match latest {
+        Some(_) => format!(
+            "Before {} s, this page has only the code that the report cites, and the writers of its values.",
             seconds(whole.at)
         ),
         None => "The middle of a turn in this run is too long to record.".to_owned(),
     };
-    Some(json!({"order": whole.order, "at": whole.at.as_micros() as u64, "sentence": sentence}))
+    Some((whole, sentence))
 }
 
-impl Packer {
-    fn new(recorded: &Recorded<'_>, turns: &[Listed<'_>]) -> Self {
-        let mut rows = BTreeMap::new();
-        for listed in turns {
-            let turn = listed.steps.turn();
-            for (number, (row, _)) in (listed.first_row..).zip(&listed.rows) {
-                let Some((file, line)) = row.place() else { continue };
-                rows.extend(
-                    row.orders.iter().map(|&order| (Execution { turn, file, line, order, at: Duration::ZERO }, number)),
-                );
-            }
+impl<'r> Packer<'_, 'r> {
+    fn turn(&mut self, listed: &Listed<'r>) -> Value {
+        let (turn, first) = (listed.steps.turn(), listed.steps.hits[0]);
+        let events = self.events.get(&turn).into_iter().flatten();
+        let events = Vec::from_iter(events.flat_map(|event| [*event, self.rows.at(listed, *event) as u64]));
+        let mut calls = Vec::new();
+        let rows = self.rows_of(listed, &mut calls);
+        json!([
+            turn.node,
+            turn.copy,
+            turn.thread,
+            [first.order, first.at.as_micros() as u64, first.event],
+            self.stretches(listed),
+            events,
+            rows,
+            Vec::from_iter(calls.into_iter().map(|call| self.call(listed, call))),
+        ])
+    }
+
+    /// Divides the rows of a turn by their shares of reactions. Each stretch has its length, its share and its heading.
+    fn stretches(&self, listed: &Listed<'_>) -> Vec<Value> {
+        let Turn { copy, thread, .. } = listed.steps.turn();
+        // If the test calls a function, that call's share begins only with its first event.
+        let first = self.events.get(&listed.steps.turn()).filter(|_| listed.steps.enters(0)).map_or(0, |all| all[0]);
+        let share_at = |order| {
+            let begun = self.shares.range((thread, 0)..=(thread, event_at(listed, order).max(first)));
+            begun.map(|(_, share)| *share).next_back().filter(|_| copy == 0)
+        };
+        let stretches = listed.rows.chunk_by(|one, next| share_at(one.orders[0]) == share_at(next.orders[0]));
+        Vec::from_iter(stretches.map(|rows| {
+            let order = rows[0].orders[0];
+            json!([
+                rows.len(),
+                share_at(order),
+                heading_of(self.recorded, &listed.steps, rows, event_at(listed, order))
+            ])
+        }))
+    }
+
+    /// Returns the shapes of the rows of `listed`, and adds the calls that they run in to `calls`.
+    fn rows_of(&mut self, listed: &Listed<'r>, calls: &mut Vec<usize>) -> Vec<usize> {
+        let first = listed.steps.hits[0];
+        let mut values = self.values.of_turn(listed);
+        let mut positions = BTreeMap::new();
+        let mut shapes = Vec::new();
+        for (number, row) in listed.numbers().zip(&listed.rows) {
+            let Content::Code { file, line, notes, .. } = &row.content else { continue };
+            let call = *positions.entry(self.stacks.of_rows[number]).or_insert_with_key(|call| {
+                calls.push(*call);
+                calls.len() - 1
+            });
+            let (values, omitted) = values.remove(&number).unwrap_or_default();
+            let numbers = [
+                *file as u64,
+                *line as u64,
+                row.orders[0] - first.order,
+                (row.at - first.at).as_micros() as u64,
+                event_at(listed, row.orders[0]).saturating_sub(first.event),
+                call as u64,
+                self.values.texts.number_of(notes.text(Length::Brief)) as u64,
+                omitted as u64,
+            ];
+            let values = values.into_iter().map(|value| self.shapes.number_of(value) as u64);
+            let shape = Vec::from_iter(numbers.into_iter().chain(values));
+            shapes.push(self.shapes.number_of(shape));
         }
-        let line_ends = recorded.sources.0.iter().map(|file| file.text.match_indices('\n').map(|it| it.0).collect());
-        Self { rows, line_ends: line_ends.collect(), texts: Pool::default(), shapes: Pool::default() }
+        shapes
     }
 
-    /// Returns the row of `execution`. Some hits, as in a closure of one line, belong to the latest row of their line.
-    fn row_of(&self, execution: Execution) -> Option<usize> {
-        self.rows
-            .range(Execution { order: 0, at: Duration::ZERO, ..execution }..=execution)
-            .next_back()
-            .map(|(_, row)| *row)
-    }
-
-    /// Returns the row that is running at `event`.
-    fn row_at(&self, listed: &Listed<'_>, event: u64) -> usize {
-        let statement = listed.steps.statement_before(event);
-        let row = statement.and_then(|(hit, _)| self.row_of(Execution::of(&listed.steps, Spot::of(hit))));
-        row.unwrap_or(listed.first_row)
+    fn call(&mut self, listed: &Listed<'_>, call: usize) -> usize {
+        let call = &self.stacks.calls[call];
+        let parameters = call.parameters.map(|hit| self.values.parameters(hit)).unwrap_or_default();
+        let name = self.values.texts.number_of(&*call.name);
+        self.shapes.number_of(json!([name, call.caller.map(|row| listed.link(row)), parameters]))
     }
 
     /// Pairs the arrival of each request that its handler passes on with the first row that runs for it in another thread.
-    fn handlers(&self, turns: &[Listed<'_>], handovers: &[(u64, Moment)]) -> Vec<u64> {
-        let listed = BTreeMap::from_iter(turns.iter().map(|listed| (listed.steps.turn(), listed)));
-        let row = |take: &Moment| listed.get(&take.turn).map(|listed| self.row_at(listed, take.event) as u64);
+    fn handlers(&self, handovers: &[(u64, Moment)]) -> Vec<u64> {
+        let row = |take: &Moment| self.turns.get(&take.turn).map(|listed| self.rows.at(listed, take.event) as u64);
         handovers.iter().filter_map(|(arrival, take)| Some([*arrival, row(take)?])).flatten().collect()
     }
 
-    /// Pairs the `events` of turns without rows with the row that has spawned their thread, as `call_then` does.
-    fn spawned_events(&self, recorded: &Recorded<'_>, turns: &[Listed<'_>], events: &Events) -> Vec<u64> {
-        let listed = BTreeMap::from_iter(turns.iter().map(|listed| (listed.steps.turn(), listed)));
+    /// Pairs the events of turns without rows with the row that has spawned their thread, as `call_then` does.
+    fn spawned_events(&self) -> Vec<u64> {
         let spawning_row = |turn: Turn| {
-            let spawn = recorded.spawn(turn)?.moment;
-            let spawner = listed.get(&spawn.turn)?;
+            let spawn = self.recorded.spawn(turn)?.moment;
+            let spawner = self.turns.get(&spawn.turn)?;
             // The test may spawn a thread after the student's function has returned.
             let last = spawner.steps.statement_before(spawn.event)?.1 - 1;
             let is_outside = spawner.steps.hits[last].is_return && spawner.steps.calling_statement(last).is_none();
-            (!is_outside).then(|| self.row_at(spawner, spawn.event) as u64)
+            (!is_outside).then(|| self.rows.at(spawner, spawn.event) as u64)
         };
         let mut pairs = Vec::new();
-        for (turn, events) in events.iter().filter(|(turn, _)| !listed.contains_key(turn)) {
+        for (turn, events) in self.events.iter().filter(|(turn, _)| !self.turns.contains_key(turn)) {
             let Some(row) = spawning_row(*turn) else { continue };
             pairs.extend(events.iter().flat_map(|event| [*event, row]));
         }
         pairs
     }
-
-    /// Returns the row that names the value at `spot`. Its probe is on the first line of the statement.
-    fn row_naming(&self, steps: &Steps<'_>, spot: Spot) -> Option<usize> {
-        let probe = Execution::of(steps, spot);
-        let first = self.row_of(probe)?;
-        let code = steps.code(spot);
-        let line = self.line_ends[probe.file].partition_point(|end| *end < code.start) + 1;
-        Some(self.row_of(Execution { line, ..probe }).map_or(first, |row| row.max(first)))
-    }
-
-    fn pack_rows(&mut self, listed: &Listed<'_>, reads: Vec<(Spot, Read<'_>)>) -> Vec<usize> {
-        let mut by_row = BTreeMap::<usize, Vec<Read<'_>>>::new();
-        for (spot, read) in reads {
-            let Some(row) = self.row_naming(&listed.steps, spot) else { continue };
-            let known = by_row.entry(row).or_default();
-            if known.len() < READS_MAX && !known.iter().any(|it| it.label == read.label && it.text == read.text) {
-                known.push(read);
-            }
-        }
-        let hits = &listed.steps.hits;
-        let mut rows = Vec::new();
-        for (number, (row, is_shown)) in (listed.first_row..).zip(&listed.rows) {
-            let reads = by_row.remove(&number).unwrap_or_default();
-            let (code, notes) = match &row.content {
-                Content::Code { file, line, notes, .. } => {
-                    (listed.steps.sources.0[*file].line(*line), notes.without_inputs().text(Length::Brief))
-                }
-                Content::Remark(_) | Content::Panic(_) => (None, row.content.remark().unwrap_or_default()),
-                Content::Repetitions(_) | Content::OtherIterations(_) => (None, String::new()),
-            };
-            let (file, line) = row.place().unwrap_or_default();
-            let order = row.orders[0];
-            let event = listed.steps.position_of(order).map_or(0, |hit| hits[hit].event);
-            let reads = Vec::from_iter(
-                reads.into_iter().map(|read| self.pack_read(listed.steps.sources, read, listed.first_row..number)),
-            );
-            let shape = json!([
-                file,
-                line,
-                row.depth,
-                row.nesting,
-                u8::from(*is_shown),
-                order - hits[0].order,
-                (row.at - hits[0].at).as_micros() as u64,
-                event.saturating_sub(hits[0].event),
-                self.texts.number_of(code.unwrap_or_default()),
-                self.texts.number_of(notes),
-                reads,
-            ]);
-            rows.push(self.shapes.number_of(shape));
-        }
-        rows
-    }
-
-    /// The `earlier` rows of the same turn are counted backward from the reader, so that equal turns have equal rows.
-    fn pack_read(&mut self, sources: &Sources, read: Read<'_>, earlier: Range<usize>) -> Value {
-        let link = |row: usize| if earlier.contains(&row) { row as i64 - earlier.end as i64 } else { row as i64 };
-        let rewrite = read.rewriting(sources).zip(read.rewrite);
-        let Read { label, text, provenance, .. } = read;
-        let text = Length::Brief.value(text, VALUE_CHARS_MAX);
-        let target = provenance.target.and_then(|target| self.row_of(target));
-        let omitted = provenance.target.filter(|_| target.is_none()).map(|lost| {
-            format!("comes from {} at {}, in a turn that this page omits", lost.place(sources), seconds(lost.at))
-        });
-        let predicate = omitted.unwrap_or(provenance.predicate);
-        let mut packed = Vec::from([label, &text, &predicate].map(|text| Value::from(self.texts.number_of(text))));
-        packed.push(target.map(link).into());
-        if let Some((sentence, row)) = rewrite.and_then(|(sentence, write)| Some((sentence, self.row_of(write)?))) {
-            packed.extend([self.texts.number_of(sentence).into(), link(row).into()]);
-        }
-        packed.into()
-    }
 }
 
-impl Pool {
-    /// Returns the position of `item`, and adds it if it is new.
-    fn number_of(&mut self, item: impl Into<Value>) -> usize {
-        *self.numbers.entry(item.into()).or_insert_with_key(|item| {
-            self.items.push(item.clone());
-            self.items.len() - 1
-        })
-    }
+/// Returns the thread's latest event at the hit with this `order`.
+fn event_at(listed: &Listed<'_>, order: u64) -> u64 {
+    listed.steps.position_of(order).map_or(0, |hit| listed.steps.hits[hit].event)
 }

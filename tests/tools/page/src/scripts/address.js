@@ -1,10 +1,10 @@
 // The view in the address, behind `#`: the chosen step or event, the chosen row of code and log entry, and each unusual
-// setting. Each new selection is a new entry in the browser's history. A run with named groups also has the open
-// parties there, and the call that is followed. The player adds its settings, and `after`: how far it is on the way
+// setting. Each jump is a new entry in the browser's history, and so is each series of steps. The address also has what
+// is followed, and the open parties of a run with named groups. The player adds its settings, and `after`: how far it is on the way
 // from the chosen event to the next.
 
 const ZOOMS = [1, 2, 4];
-const SWITCHES = ["notes", "heartbeats", "wide", "play"];
+const SWITCHES = ["notes", "heartbeats", "wide", "play", "diagram"];
 
 // A history has no servers, and a file that cannot be read has no events.
 const canPlay = (run) => run.columns > 0 && run.events.length > 0;
@@ -23,10 +23,15 @@ const readAddress = (run, address) => {
     // At first, the group of the finding is open.
     const open = given.has("open") ? given.getAll("open") : [run.header.group];
     view.open = partiesOf(run).filter(({ name, canClose }) => canClose && open.includes(name)).map(({ name }) => name);
-    view.call = clientCallsOf(run).has(number("call")) ? number("call") : undefined;
   }
+  view.follow = followablesOf(run).has(number("follow")) ? number("follow") : undefined;
+  view.find = given.get("find") ?? undefined;
+  const pair = (name) => (/^\d+\.\d+$/.test(given.get(name)) ? given.get(name) : undefined);
+  const parts = { entry: entryIndexOf(given.get("entry")), group: given.get("group") ?? undefined, value: pair("value"), runs: pair("runs") };
   const row = /^\d+$/.test(given.get("row")) ? number("row") : undefined;
-  return { step: number("step") - 1, event: number("event"), entry: entryIndexOf(given.get("entry")), row, after, view, playback, namesOpen: given.has("open") };
+  const named = ["row", "step", "event", "follow"].find((name) => given.has(name));
+  const message = run.eventOf(number("message"))?.number;
+  return { step: number("step") - 1, event: number("event"), row, after, message, parts, view, playback, namesOpen: given.has("open"), named: named && `${named}=${given.get(named)}` };
 };
 
 // WebKit throws after 100 changes of the address in 10 seconds. The latest address is then retried until it is accepted.
@@ -43,19 +48,23 @@ const setAddress = (address, isNew) => {
 
 // The part of the address that names the selection.
 const selectionAddress = (chosen) => {
-  const { step, event, row, entry } = chosen;
-  return [step >= 0 ? `step=${step + 1}` : `event=${event}`, row !== undefined && `row=${row}`, entry && `entry=${entry}`].filter(Boolean).join("&");
+  const parts = ["row", "value", "runs", "entry", "group", "message"].filter((name) => chosen[name] !== undefined);
+  return [chosen.step >= 0 ? `step=${chosen.step + 1}` : `event=${chosen.event}`, ...parts.map((name) => `${name}=${encodeURIComponent(chosen[name])}`)].join("&");
 };
 
 const addressOf = (chosen, view, { speed, nonstop }) => {
   const parts = [selectionAddress(chosen), view.zoom > 1 && `zoom=${view.zoom}`, ...SWITCHES.filter((name) => view[name])];
   parts.push(chosen.after !== undefined && `after=${chosen.after}`, speed !== 1 && `speed=${speed}`, nonstop && "nonstop");
-  if (view.open) parts.push(...(view.open.length > 0 ? view.open : [""]).map((name) => `open=${encodeURIComponent(name)}`), view.call && `call=${view.call}`);
+  if (view.open) parts.push(...(view.open.length > 0 ? view.open : [""]).map((name) => `open=${encodeURIComponent(name)}`));
+  parts.push(view.follow && `follow=${view.follow}`, view.find && `find=${encodeURIComponent(view.find)}`);
   return `#${parts.filter(Boolean).join("&")}`;
 };
 
-let writtenSelection;
-const writeAddress = (chosen, view, playback, mayAdd) => {
-  setAddress(addressOf(chosen, view, playback), mayAdd && selectionAddress(chosen) !== writtenSelection);
-  writtenSelection = selectionAddress(chosen);
+// `how` is "jump", "step", or "stay" if the selection has not come from the reader.
+let written = {};
+const writeAddress = (chosen, view, playback, how) => {
+  const selection = `${selectionAddress(chosen)} ${view.follow} ${view.find}`;
+  const isOther = selection !== written.selection;
+  setAddress(addressOf(chosen, view, playback), isOther && (how === "jump" || (how === "step" && written.how !== "step")));
+  if (isOther || how === "stay") written = { selection, how };
 };

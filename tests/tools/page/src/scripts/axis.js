@@ -23,7 +23,7 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   drawn.messages.forEach(({ sent, arrived, hasWords }) => {
     // A label is on the right of its column, so only the left end of an arrow can touch it.
     const [from, to] = [sent.from, sent.to].map(drawn.columnOf);
-    row(sent, { ...(hasWords && { above: 6, below: arrived.length > 0 ? 6 : 18 }), ...(from < to && { leftEnd: from }) });
+    row(sent, { ...(arrived.length === 0 && { above: 4, below: 12 }), ...(hasWords && { above: 6, below: arrived.length > 0 ? 6 : 18 }), ...(from < to && { leftEnd: from }) });
     arrived.forEach((event) => row(event, { after: sent.number, ...(to < from && { leftEnd: to }) }));
   });
   // The pin of a step needs as much room as a mark, unless it is on one.

@@ -4,7 +4,7 @@ const SAYS_MAX = 28;
 
 const allMessagesOf = once((run) => messagesOf(run, { has: () => true }));
 
-const clipped = (text = "a reply", most = SAYS_MAX) => (text.length > most ? `${text.slice(0, most - 1)}\u2026` : text);
+const clipped = (text = "a reply", most = SAYS_MAX) => (text.length > most ? `${text.slice(0, Math.max(0, most - 1))}\u2026` : text);
 
 // Each request with its replies. A request that arrives twice has two replies.
 const rpcsOf = once((run) => {
@@ -32,44 +32,57 @@ const clientCallsOf = once((run) => {
   return calls;
 });
 
-// The call that an event begins or ends.
-const callAt = (run, event) => (run.hasNamedGroups ? clientCallsOf(run).get(event?.kind === "result" ? event.invoke : event?.number) : undefined);
-
 const callsByRpc = once((run) => new Map([...clientCallsOf(run).values()].flatMap((call) => call.rpcs.map(({ request }) => [request.sent.call, call]))));
 
+// The call that an event begins or ends.
+const callAt = (run, event) => clientCallsOf(run).get(event?.kind === "result" ? event.invoke : event?.number);
+
 // The call that an event begins or ends, or for which its message is sent.
-const operationAt = (run, event) => (event.leg ? callsByRpc(run).get(event.call) : clientCallsOf(run).get(event.kind === "result" ? event.invoke : event.number));
+const operationAt = (run, event) => (event.leg ? callsByRpc(run).get(event.call) : callAt(run, event));
 
-// The calls that the lab offers to follow, in the order of its headings.
-const notableCallsOf = (run) => {
-  const calls = run.hasNamedGroups ? [...clientCallsOf(run).values()] : [];
-  return (labOf(run).notableCalls?.headings ?? []).flatMap((heading) => calls.filter(({ lab }) => lab.heading === heading));
-};
+const titleOf = (run, { invoke, lab }) => `${operationName(run, invoke)}${lab.topic ? `, ${lab.topic}` : ""}`;
 
-const titleOf = (run, { invoke, lab }) => `${clipped(operationName(run, invoke), 50)}${lab.topic ? `, ${lab.topic}` : ""}`;
-
+// What the client learns of one RPC, at the event at which it learns it. If it learns nothing, that is the last sending.
 const aboutRpc = (run, { request, replies }) => {
   const { method, to } = request.sent;
   const whom = groupOf(run, to)?.name ?? nameOf(run, to);
   const reply = replies.find(({ arrived }) => arrived.length > 0) ?? replies[0];
   if (!reply) return { event: request.sent, text: `${method} to ${whom} ${request.losses.length > 0 ? "is lost" : "has no reply"}` };
   const text = (run.hasNamedGroups && labOf(run).reply?.(reply.sent)?.line) || `${whom} answers ${method}: ${clipped(reply.sent.says, 60)}`;
-  return { event: reply.sent, text: reply.arrived.length === 0 && reply.losses.length > 0 ? `${text}; the reply is lost` : text };
+  return { event: reply.arrived[0] ?? reply.sent, text: reply.arrived.length === 0 && reply.losses.length > 0 ? `${text}; the reply is lost` : text };
 };
 
-// What happens to a call, in lines. Between two of the lab's events, equal tries are one line with a count.
+// The log entries that a call's requests have got, each with the events in which it is appended, committed and received.
+const entriesOfCall = (run, call) => call.rpcs.flatMap(({ request }) => request.arrived).filter(({ entry }) => entry !== undefined).map((arrival) => {
+  const { entry: index, entry_term: term, node } = arrival;
+  const receipt = run.eventOf(arrival.receipt);
+  const group = groupOf(run, node);
+  const later = run.events.slice(run.placeOf(arrival.number), receipt && run.placeOf(receipt.number));
+  const append = later.find(({ kind, server, from, terms }) => kind === "append" && server === node && terms[index - from] === term);
+  const commit = receipt && later.find((event) => event.kind === "commit" && groupOf(run, event.server)?.first === group.first && event.index >= index);
+  return { index, term, group: group.name, arrival, append, commit, receipt };
+});
+
+// What happens to a call, in lines. Equal lines in a row are one line with a count.
 const itineraryOf = (run, call) => {
+  const { invoke, result, end } = call;
+  const own = run.events.slice(run.placeOf(invoke.number), result ? run.placeOf(end) : undefined).filter(({ narration, node }) => narration && node === invoke.node);
+  const ofEntries = entriesOfCall(run, call).flatMap(({ index, term, arrival, append, commit, receipt }) => [
+    { event: append ?? arrival, text: `${nameOf(run, arrival.node)} appends it as entry ${index} of term ${term}` },
+    commit && { event: commit, text: `${nameOf(run, commit.server)} commits entry ${index}` },
+    receipt && { event: receipt, text: `the service of ${nameOf(run, receipt.node)} is the first to receive entry ${index}` },
+  ]);
   const all = [
-    { event: call.invoke, text: `${clientNameOf(run, call.invoke)} calls` },
-    ...(call.lab.events ?? []).map((event) => ({ event, text: event.narration ?? event.kind, isOfLab: true })),
-    ...call.rpcs.map((rpc) => ({ ...aboutRpc(run, rpc), count: 1 })),
-    ...(call.result ? [{ event: call.result, text: `the call returns ${call.result.outcome}` }] : []),
+    { event: invoke, text: `${clientNameOf(run, invoke)} calls` },
+    ...[...new Set([...own, ...call.lab.events ?? []])].map((event) => ({ event, text: event.narration ?? event.kind, isStrong: true })),
+    ...call.rpcs.map((rpc) => aboutRpc(run, rpc)),
+    ...ofEntries,
+    result && { event: result, text: `the call returns ${result.outcome}` },
   ];
   const lines = [];
-  for (const line of all.sort((a, b) => a.event.number - b.event.number)) {
-    const same = line.count && lines.slice(lines.findLastIndex(({ count }) => !count) + 1).find(({ text }) => text === line.text);
-    if (same) same.count += 1;
-    else lines.push(line);
+  for (const line of all.filter(Boolean).sort((a, b) => a.event.number - b.event.number)) {
+    if (lines.at(-1)?.text === line.text) lines.at(-1).count += 1;
+    else lines.push({ ...line, count: 1 });
   }
   return lines;
 };

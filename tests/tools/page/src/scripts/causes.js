@@ -101,7 +101,9 @@ const causesOf = (run, event) => {
     if (number === undefined) break;
     const cause = run.eventOf(number);
     if (!cause) return { causes, isCut: true };
-    if (isListed(run, cause) && !["note", "progress", "violation"].includes(cause.kind)) causes.push(cause);
+    // The changes of one mark happen together, so none of them is the cause of another.
+    const isSameMark = event.joins && (cause.joins || cause.labels) && cause.at === event.at;
+    if (isListed(run, cause) && !isSameMark && !["note", "progress", "violation"].includes(cause.kind)) causes.push(cause);
     from = originOf(cause);
   }
   return { causes, isCut: false };

@@ -1,60 +1,83 @@
 // @ts-check
-// The code that ran, which only a page from `lab why --lines` has. A *turn* is what one thread runs until it waits, and a
-// *row* is one execution of a line. The package `lines` writes all texts and links; this file only unpacks them.
+// The code that ran, which only a page from `lab why --lines` has. A *row* is one execution of a line. A *turn* is what one
+// thread runs until it waits, or takes another input. The package `lines` writes all texts and links; this file only
+// unpacks them.
 
 /**
  * @typedef {object} PackedCode Rows are numbered across all turns, and most texts are positions in `texts`.
- * @property {[name: string, path: string, text: string][]} files
+ * @property {{ name: string, path: string, text: string, colors: number[], counts: (number | null)[] }[]} files `colors` has
+ *   pairs of a length and a position in `COLORS`.
  * @property {PackedTurn[]} turns In the order in which they begin.
  * @property {string[]} texts
- * @property {PackedRow[]} shapes The different rows.
+ * @property {any[]} shapes The different rows, values and calls.
+ * @property {number[][]} trees A value's text, followed by the key and the tree of each of its parts.
+ * @property {{ name: string, writes: number[] }[]} fields `writes` has pairs of a row and a text.
+ * @property {number[]} inputs For each share of a reaction, the number of the reaction's input.
  * @property {number[]} handled Pairs of a request's arrival, and the row at which another thread takes that request.
  * @property {number[]} spawned Pairs of an event that has no row, and the row that has spawned its thread.
  * @property {number | null} start The row at which the page opens.
  * @property {boolean} is_marked True if that row is known to be the decisive one.
- * @property {[sentence: string, row: number][]} origins Where the values of that row's turn come from.
- * @property {{ order: number, at: number, sentence: string } | null} omission Some hits before this one are missing.
+ * @property {[sentence: string, row: number][]} origins Where the values of that row's reaction come from.
+ * @property {{ at: number, sentence: string } | null} omission Some rows before this time are missing.
  *
- * @typedef {object} PackedTurn
- * @property {string} heading
- * @property {number | null} node
- * @property {boolean} is_copy True for a server that was started from a copy of a disk, and that has its own clock.
- * @property {[order: number, at: number, event: number]} first Its rows count these from here.
- * @property {number[]} events Pairs of an event, and the row that is running at that event.
- * @property {number[]} rows Positions in `shapes`.
+ * @typedef {[node: number | null, copy: number, thread: number, first: [order: number, at: number, event: number],
+ *   stretches: [rows: number, share: number | null, heading: string][], events: number[], rows: number[],
+ *   calls: number[]]} PackedTurn Its rows count from `first`. `events` has pairs of an event and its row.
+ * @typedef {[file: number, line: number, order: number, at: number, event: number, call: number, notes: number,
+ *   omitted: number, ...values: number[]]} PackedRow
+ * @typedef {[label: number, tree: number, predicate: number, field: number | null, source?: number | null,
+ *   columns?: number[], rewrite?: number, rewriter?: number]} PackedValue
+ * @typedef {[name: number, caller: number | null, parameters: number[]]} PackedCall In both, the rows of the same turn
+ *   count from -1 downward.
  *
- * @typedef {[file: number, line: number, depth: number, nesting: number, isShown: number, order: number, at: number,
- *   event: number, code: number, notes: number, reads: PackedRead[]]} PackedRow
- * @typedef {[label: number, text: number, predicate: number, writer: number | null, rewrite?: number, rewriter?: number]} PackedRead
- *   A negative row counts backward from the one that reads.
+ * @typedef {{ key: string, text: string, parts: () => Tree[] }} Tree A value, or a part of one.
  *
- * @typedef {object} Read A value that a row reads or receives.
- * @property {string} words Its name and its text.
+ * @typedef {object} CodeValue A value that a row reads, receives, sets or returns.
+ * @property {string} id The numbers of its row and its position there, as in `12.0`.
+ * @property {CodeRow} row
+ * @property {Tree} tree
  * @property {string} predicate The rest of the sentence about it.
- * @property {CodeRow} [writer] The row that has written, sent or saved it.
+ * @property {PackedCode["fields"][0]} [field]
+ * @property {CodeRow} [source] The row that has written, sent or saved it.
+ * @property {number[]} columns Where each mention on its line begins and ends.
+ * @property {boolean} isResult True if the row sets or returns it.
  * @property {string} [rewrite] The sentence about a later write of the same value.
  * @property {CodeRow} [rewriter]
  *
- * @typedef {{ name: string, path: string, lines: string[] }} SourceFile
- * @typedef {{ heading: string, node: number | null, isCopy: boolean, rows: CodeRow[], events: RunEvent[] }} CodeTurn
+ * @typedef {PackedCode["files"][0] & { number: number, lines: string[] }} SourceFile
+ * @typedef {{ name: string, caller?: CodeRow, depth: number, parameters: () => Tree[] }} CodeCall
+ *
+ * @typedef {object} CodeTurn
+ * @property {string} heading
+ * @property {number | null} node
+ * @property {boolean} isCopy True for a server that was started from a copy of a disk, and that has its own clock.
+ * @property {string} thread
+ * @property {number} share The position of its share among those of all reactions.
+ * @property {number} [input] The event with which its reaction begins.
+ * @property {CodeRow[]} rows
+ * @property {RunEvent[]} events
  *
  * @typedef {object} CodeRow
  * @property {number} number
  * @property {CodeTurn} turn
  * @property {SourceFile} file
- * @property {number} line It is 0 for a remark.
- * @property {number} depth The number of calls around the row.
- * @property {number} nesting The number of blocks around it in its function.
- * @property {boolean} isShown False if a listing would fold it.
+ * @property {number} line
+ * @property {CodeCall} call
  * @property {number} order Its position in the run.
  * @property {number} at
  * @property {number} after The number of its thread's latest event.
- * @property {string} code
  * @property {string} notes
- * @property {PackedRead[]} reads
+ * @property {number} omitted The number of its values that the page leaves out.
+ * @property {number} base The first row of its packed turn.
+ * @property {PackedRow} shape
  *
  * @typedef {NonNullable<ReturnType<typeof readCode>>} Code
  */
+
+const COLORS = ["", "comment", "keyword", "type", "literal", "function"];
+
+/** @type {(numbers: number[]) => [number, number][]} */
+const pairsOf = (numbers) => Array.from({ length: numbers.length / 2 }, (_, pair) => [numbers[2 * pair], numbers[2 * pair + 1]]);
 
 /**
  * Returns undefined for an ordinary page.
@@ -63,79 +86,74 @@
  */
 const readCode = (run, packed) => {
   if (!packed) return undefined;
-  const { texts, omission } = packed;
-  const files = packed.files.map(([name, path, text]) => ({ name, path, lines: text.split(/\r?\n/) }));
+  const { texts, shapes, trees } = packed;
+  const files = packed.files.map((file, number) => ({ ...file, number, lines: file.text.replace(/\n$/, "").split("\n") }));
   /** @type {CodeRow[]} */
   const rows = [];
-  /** @type {Map<number, number>} */
-  const rowsOfEvents = new Map();
-  const turns = packed.turns.map((given) => {
-    const [firstOrder, firstAt, firstEvent] = given.first;
-    /** @type {CodeTurn} */
-    const turn = { heading: given.heading, node: given.node, isCopy: given.is_copy, rows: [], events: [] };
-    for (const [file, line, depth, nesting, isShown, order, at, event, code, notes, reads] of given.rows.map((shape) => packed.shapes[shape])) {
-      const row = {
-        number: rows.length, turn, file: files[file], line, depth, nesting, isShown: isShown > 0, reads,
-        order: firstOrder + order, at: firstAt + at, after: firstEvent + event, code: texts[code], notes: texts[notes],
-      };
-      rows.push(row);
-      turn.rows.push(row);
+  /** @type {CodeTurn[]} */
+  const turns = [];
+  /** @type {(base: number, link?: number | null) => CodeRow | undefined} */
+  const linked = (base, link) => (typeof link === "number" ? rows[link < 0 ? base - link - 1 : link] : undefined);
+  /** @type {(pair: [number, number]) => Tree} */
+  const treeOf = ([key, tree]) => ({ key: texts[key], text: texts[trees[tree][0]], parts: () => pairsOf(trees[tree].slice(1)).map(treeOf) });
+  /** @type {(base: number, call: PackedCall) => CodeCall} */
+  const callOf = (base, [name, link, parameters]) => {
+    const caller = linked(base, link);
+    return { name: texts[name], caller, depth: caller ? caller.call.depth + 1 : 0, parameters: () => pairsOf(parameters).map(treeOf) };
+  };
+
+  for (const [node, copy, thread, [firstOrder, firstAt, firstEvent], stretches, , ownRows, ownCalls] of packed.turns) {
+    const base = rows.length;
+    /** @type {CodeCall[]} */
+    const calls = [];
+    for (const [length, share, heading] of stretches) {
+      /** @type {CodeTurn} */
+      const turn = { heading, node, isCopy: copy > 0, thread: `${copy} ${thread}`, share: share ?? 0, input: packed.inputs[share ?? -1], rows: [], events: [] };
+      turns.push(turn);
+      while (turn.rows.length < length) {
+        /** @type {PackedRow} */
+        const shape = shapes[ownRows[rows.length - base]];
+        const [file, line, order, at, event, call, notes, omitted] = shape;
+        const row = {
+          number: rows.length, turn, file: files[file], line, call: (calls[call] ??= callOf(base, shapes[ownCalls[call]])), base, shape,
+          order: firstOrder + order, at: firstAt + at, after: firstEvent + event, notes: texts[notes], omitted,
+        };
+        rows.push(row);
+        turn.rows.push(row);
+      }
     }
-    for (let pair = 0; pair < given.events.length; pair += 2) {
-      const [number, row] = given.events.slice(pair, pair + 2);
-      const event = run.eventOf(number);
-      rowsOfEvents.set(number, row);
-      if (event && !BOOKKEEPING.has(event.kind)) turn.events.push(event);
-    }
-    return turn;
-  });
-  /** @type {Map<number, CodeRow>} */
-  const spawners = new Map();
-  for (let pair = 0; pair < packed.spawned.length; pair += 2) spawners.set(packed.spawned[pair], rows[packed.spawned[pair + 1]]);
-  /** @type {Map<number, CodeRow>} */
-  const takers = new Map();
-  for (let pair = 0; pair < packed.handled.length; pair += 2) takers.set(packed.handled[pair], rows[packed.handled[pair + 1]]);
-  // The test records its call of the student's code just before it enters the server, where another turn begins.
-  for (const row of rows.toReversed()) {
-    const event = run.eventOf(row.after);
-    if (event?.kind !== "call" || row.turn.isCopy) continue;
-    rowsOfEvents.set(event.number, row.number);
-    if (!row.turn.events.includes(event)) row.turn.events.push(event);
   }
-  for (const turn of turns) turn.events.sort((one, other) => one.number - other.number);
-  const keyOf = (/** @type {CodeRow} */ { turn, file, line }) => `${turn.isCopy} ${turn.node} ${line} ${file.path}`;
-  /** @type {Map<string, CodeRow[]>} */
-  const executions = grouped(rows.toSorted((one, other) => one.order - other.order), keyOf);
+
+  /** @type {(pairs: number[]) => Map<number, CodeRow>} */
+  const rowsByEvent = (pairs) => new Map(pairsOf(pairs).map(([event, row]) => [event, rows[row]]));
+  const [running, spawners, takers] = [packed.turns.flatMap((turn) => turn[5]), packed.spawned, packed.handled].map(rowsByEvent);
+  // The test records its call of the student's code just before it enters the server, where another turn begins.
+  for (const row of rows.toReversed()) if (run.eventOf(row.after)?.kind === "call" && !row.turn.isCopy) running.set(row.after, row);
+  for (const event of run.events) if (!BOOKKEEPING.has(event.kind)) running.get(event.number)?.turn.events.push(event);
 
   return {
-    rows, omission, origins: packed.origins,
-    turns: turns.filter(({ isCopy }) => !isCopy),
+    files, rows, turns, omission: packed.omission, origins: packed.origins,
     start: rows[packed.start ?? -1],
     isMarked: packed.is_marked,
-    /** @type {(row: CodeRow) => Read[]} */
-    readsOf: ({ number, reads }) => reads.map(([label, text, predicate, writer, rewrite, rewriter]) => {
-      const linked = (/** @type {number | null | undefined} */ link) => (typeof link === "number" ? rows[link < 0 ? number + link : link] : undefined);
-      return { words: `${texts[label]} = ${texts[text]}`, predicate: texts[predicate], writer: linked(writer), rewrite: texts[rewrite ?? -1], rewriter: linked(rewriter) };
+    /** @type {(row: CodeRow) => CodeValue[]} */
+    valuesOf: (row) => row.shape.slice(8).map((shape, position) => {
+      /** @type {PackedValue} */
+      const [label, tree, predicate, field, source, columns = [], rewrite, rewriter] = shapes[shape];
+      return {
+        id: `${row.number}.${position}`, row, tree: treeOf([label, tree]), predicate: texts[predicate], field: packed.fields[field ?? -1],
+        source: linked(row.base, source), columns, isResult: source === undefined, rewrite: texts[rewrite ?? -1], rewriter: linked(row.base, rewriter),
+      };
     }),
-    /** @type {(event: RunEvent) => CodeRow | undefined} */
-    rowAt: ({ number }) => rows[rowsOfEvents.get(number) ?? -1],
+    /** @type {(field: PackedCode["fields"][0]) => { row: CodeRow, text: string }[]} */
+    writesOf: ({ writes }) => pairsOf(writes).map(([row, text]) => ({ row: rows[row], text: texts[text] })),
+    /** @type {(file: SourceFile, line: number) => CodeRow[]} */
+    executionsOf: (file, line) => rows.filter((row) => row.line === line && row.file === file).sort((one, other) => one.order - other.order),
+    /** @type {(event: { number: number }) => CodeRow | undefined} */
+    rowAt: ({ number }) => running.get(number),
     /** @type {(event: RunEvent) => CodeRow | undefined} */
     spawnerOf: ({ number }) => spawners.get(number),
     /** @type {(arrival: RunEvent) => CodeRow | undefined} */
     takerOf: ({ number }) => takers.get(number),
-    /**
-     * The previous (-1) or next (1) execution of a row's line on the same server. It `isKnown` unless the page omits a
-     * part of the run in which the line may have run.
-     * @type {(row: CodeRow, by: number) => { isKnown: boolean, other?: CodeRow }}
-     */
-    executionBeside: (row, by) => {
-      const all = executions.get(keyOf(row)) ?? [];
-      const other = all[all.indexOf(row) + by];
-      const earlier = by > 0 ? row : other;
-      const isWhole = !omission && !row.turn.isCopy;
-      const isInTurn = other?.turn === row.turn && row.turn.rows.every(({ line }) => line > 0);
-      return { other, isKnown: isWhole || isInTurn || (!row.turn.isCopy && earlier?.order >= (omission?.order ?? 0)) };
-    },
   };
 };
 
@@ -147,14 +165,29 @@ const readCode = (run, packed) => {
 const eventOfRow = (run, { turn, at, after }) => {
   if (turn.isCopy) return run.events.at(-1);
   const own = turn.events.find(({ number }) => number > after) ?? turn.events.at(-1);
-  return own ?? run.events.findLast((event) => event.at < at || event.number <= after) ?? run.events[0];
+  return own ?? run.events[Math.max(0, lastUpTo(run.events, 0, (event) => Number(event.at >= at && event.number > after)))];
 };
 
 /**
- * The first row of the last turn that begins on a node up to a time, or else of that node's first turn.
- * @type {(code: Code, node: number | null, at: number) => CodeRow | undefined}
+ * The row that the editor shows: the selected one, or else the one that is running at the selected event or has spawned
+ * its thread. The failure itself stands for the marked row.
+ * @type {(subject: Subject) => CodeRow | undefined}
  */
-const rowAtTime = (code, node, at) => {
-  const own = code.turns.filter((turn) => turn.node === node);
-  return (own.findLast(({ rows }) => rows[0].at <= at) ?? own[0])?.rows[0];
+const selectedRow = (subject) => {
+  const { code, chosen, event } = subject;
+  if (!code) return undefined;
+  const marked = isFailure(subject) && code.isMarked ? code.start : undefined;
+  return code.rows[chosen.row ?? -1] ?? marked ?? code.rowAt(event) ?? code.spawnerOf(event);
 };
+
+/** @type {(run: PageRun, node: number | null) => string} */
+const ownerOf = (run, node) => (node === null ? "test" : nameOf(run, node));
+
+/** @type {(run: PageRun, row: CodeRow) => string} */
+const whenOf = (run, { turn, at }) => (turn.isCopy ? "in the copy" : `${momentOf(run, at)} ${ownerOf(run, turn.node)}`);
+
+/** @type {(row: CodeRow) => string} */
+const placeOf = ({ file, line }) => `${file.name}:${line}`;
+
+/** @type {(row: CodeRow) => string} */
+const codeOf = ({ file, line }) => file.lines[line - 1].trim();

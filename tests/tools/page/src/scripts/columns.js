@@ -6,7 +6,7 @@
 const GUTTER = 62;
 
 // The least widths of columns. A picture that needs more room than the window has scrolls sideways.
-const WIDTHS = { closed: 50, server: 112, node: 88, client: 134, plain: 84, lanes: 150 };
+const WIDTHS = { closed: 50, server: 112, node: 88, client: 134, plain: 84, bare: 56, lanes: 150 };
 
 // Gives each thing the first lane that is free from its begin to its end. The things are in the order of their begins.
 const packed = (things, spanOf) => {
@@ -71,7 +71,7 @@ const layoutOf = (run, open) => {
 const geometryOf = (run, drawn, room, isOnPaper = false) => {
   const start = GUTTER + (labOf(run).chart?.width ?? 0);
   const leasts = drawn.columns?.map(({ least }) => least)
-    ?? [...Array(run.columns + drawn.clients.length).fill(WIDTHS.plain), ...(drawn.sharing.length > 0 ? [WIDTHS.lanes] : [])];
+    ?? [...Array(run.columns + drawn.clients.length).fill(labOf(run).chart ? WIDTHS.bare : WIDTHS.plain), ...(drawn.sharing.length > 0 ? [WIDTHS.lanes] : [])];
   const needed = leasts.reduce((sum, least) => sum + least, 0);
   const spare = room - start - needed;
   const shareOf = (least) => (drawn.columns ? 1 / leasts.length : least / needed);

@@ -1,18 +1,4 @@
-// The picture: SVG of what is in view. Text of the run is set as text, and never as markup.
-
-const svg = (name, attributes, text) => {
-  const element = document.createElementNS("http://www.w3.org/2000/svg", name);
-  for (const [key, value] of Object.entries(attributes)) element.setAttribute(key, value);
-  if (text !== undefined) element.textContent = text;
-  return element;
-};
-
-const html = (name, className, text) => {
-  const element = document.createElement(name);
-  if (className) element.className = className;
-  if (text !== undefined) element.textContent = text;
-  return element;
-};
+// The picture: SVG of what is in view.
 
 // Terms that had a leader, in order: neighbours differ in colour. One that nobody has won differs from those beside it.
 const coloursOf = (drawn) => {
@@ -25,10 +11,17 @@ const coloursOf = (drawn) => {
   return (term) => (place.has(term) ? `var(--t${place.get(term) % 6})` : "var(--t-)");
 };
 
-// The first of some forms of a text that has room. If none has, both ends of the longest are shown.
-const fitting = (forms, room) => {
-  const end = Math.floor(room / 2);
-  return forms.find((form) => form.length <= room) ?? `${forms[0].slice(0, Math.max(1, room - end - 1))}\u2026${end > 0 ? forms[0].slice(-end) : ""}`;
+// A label that has no room in its column may use this many characters of the next one.
+const SPILLING_MAX = 18;
+
+// The first of some forms of a text that has room. If none has, the last one loses its end.
+const fitting = (forms, room) => forms.map(plain).find((form) => form.length <= room) ?? clipped(plain(forms.at(-1)), room);
+
+// Words beside a lifeline. If they are too long for their column, they are shown only while they cover nothing.
+const sideLabel = (className, forms, room, spot) => {
+  const words = fitting(forms, Math.max(room, 0));
+  if (forms.some((form) => plain(form) === words) || room >= SPILLING_MAX) return svg("text", { ...spot, class: className }, words);
+  return arrowLabel(className, fitting([forms.at(-1)], SPILLING_MAX), { rank: 1, spots: [spot] });
 };
 
 // Things by how far down they are, so that each frame looks only at those in view. `placeOf` says from where to where.
@@ -65,7 +58,7 @@ const pictureOf = (run, drawn, axis, colour) => {
   const point = (event) => [axis.heightOf(event), axis.heightOf(event)];
   // A step that is no server's has its pin among the times.
   const inGutter = steps.map((step) => run.eventOf(step.event)).filter((event) => event && serverOf(event, servers) === undefined).map(axis.heightOf);
-  const { strips = [], signs = [] } = labOf(run).chart?.layers({ left: GUTTER, heightOf: axis.heightOf, end: axis.end }, drawn.followed?.lab) ?? {};
+  const { strips = [], signs = [] } = labOf(run).chart?.layers({ left: GUTTER, heightOf: axis.heightOf, end: axis.end }, drawn.followed?.call?.lab) ?? {};
   const inView = {
     strips: bandsOf(strips, ({ from, to }) => [from, to]),
     signs: bandsOf(signs, ({ from, to }) => [from, to]),
@@ -73,6 +66,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     ticks: bandsOf(axis.ticks.filter((tick) => !inGutter.some((y) => Math.abs(y - tick.y) < 17)), (tick) => [tick.y, tick.y]),
     bars: bandsOf(drawn.bars, (bar) => [axis.heightOf(bar.from), endOf(bar)]),
     messages: bandsOf(drawn.messages, ({ sent, arrived }) => [axis.heightOf(sent), axis.heightOf(arrived.at(-1) ?? sent) + 10]),
+    crosses: bandsOf(drawn.messages.filter(({ arrived }) => arrived.length === 0), ({ sent }) => point(sent)),
     beats: bandsOf(drawn.beats, (beat) => point(beat.event)),
     // A warning about a thread of the test has no column.
     marks: bandsOf(drawn.marks.filter((mark) => mark.column !== undefined), (mark) => point(mark.event)),
@@ -116,15 +110,25 @@ const pictureOf = (run, drawn, axis, colour) => {
   // In a storm, words about each arrival would hide the lines. The first zoom shows all of them.
   const isNotable = ({ sent, arrived }, event) => [sent, ...arrived].some(({ number }) => stepOf.has(number)) || event !== arrived[0] || event.at - sent.at >= SLOW;
 
+  const directionOf = ({ from, to }) => (drawn.columnOf(to) > drawn.columnOf(from) ? 1 : -1);
+
+  // Where the arrow of a message that never arrives ends.
+  const stubOf = (columnX, { sent }) => ({
+    cx: columnX(drawn.columnOf(sent.from)) + (drawn.laneOf(sent.from) ?? 10 * directionOf(sent)) + 28 * directionOf(sent),
+    cy: axis.heightOf(sent) + 9,
+  });
+
   const drawMessage = (add, columnX, message, isChosen) => {
     const { sent, arrived, losses: [lost] } = message;
-    const towards = drawn.columnOf(sent.to) > drawn.columnOf(sent.from) ? 1 : -1;
+    const towards = directionOf(sent);
     const endOf = (node, side) => columnX(drawn.columnOf(node)) + (drawn.laneOf(node) ?? 10 * side);
     const [x, y] = [endOf(sent.from, towards), axis.heightOf(sent)];
     // Named groups choose their own words.
     const isWordy = isChosen || axis.stretch > 1.5 || message.hasWords || (!drawn.columns && sent.leg === "request");
     const operation = !drawn.columns && sent.leg === "request" && operationAt(run, sent);
-    const saying = message.words ?? (operation ? clipped(operationName(run, operation.invoke), 34) : sent.leg === "reply" && !sent.label && sent.says ? clipped(sent.says) : sayingOf(sent));
+    // A request is named after its call, unless it is only one of that call's phases.
+    const isWholeCall = operation && operation.rpcs.at(-1).request.sent.method === sent.method && !activeClientsOf(run).has(sent.from);
+    const saying = message.words ?? (isWholeCall ? clipped(operationName(run, operation.invoke), 34) : sent.leg === "reply" && !sent.label && sent.says ? clipped(sent.says) : sayingOf(sent));
     const rankOf = (fate) => (isChosen ? 0 : message.hasWords ? 1 : fate ? 2 : sent.leg === "request" ? 3 : 4);
     const term = sent.term ?? 0;
     const style = `--c:${sent.is_repetition ? "var(--red)" : colour(term)}`;
@@ -132,7 +136,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     const names = `message${isChosen ? " chosen" : ""}${isStep ? " step" : ""}${sent.is_repetition ? " repeated" : ""}${sent.leg === "reply" ? " reply" : ""}${sent.method === "RequestVote" ? " vote" : ""}`;
     for (const event of arrived) {
       const [endX, endY] = [endOf(sent.to, -towards), axis.heightOf(event)];
-      add("path", { class: names, style, d: `M${x} ${y}L${endX} ${endY}` });
+      arrowLines.set(add("path", { class: names, style, d: `M${x} ${y}L${endX} ${endY}` }), [{ x, y }, { x: endX, y: endY }]);
       add("path", { class: "reach", d: `M${x} ${y}L${endX} ${endY}` });
       const slope = Math.atan2(endY - y, endX - x);
       const corner = (turn) => `${endX - 8 * Math.cos(slope + turn)} ${endY - 8 * Math.sin(slope + turn)}`;
@@ -147,17 +151,17 @@ const pictureOf = (run, drawn, axis, colour) => {
       if (words) add(arrowLabel("saying", words, { rank: rankOf(fate), spots }));
     }
     if (arrived.length > 0) return;
-    const [endX, endY] = [x + 28 * towards, y + 9];
+    const { cx: endX, cy: endY } = stubOf(columnX, message);
     add("path", { class: `${names} lost`, d: `M${x} ${y}L${endX} ${endY}` });
     add("path", { class: "reach", d: `M${x} ${y}L${endX + 5 * towards} ${endY}` });
     const why = (isChosen || axis.stretch > 1.5) && lost?.why;
-    const request = isWordy && sent.leg === "request" && !drawn.columns && `to ${nameOf(run, sent.to)}: ${saying}`;
+    const request = isWordy && sent.leg === "request" && !drawn.columns && `${saying}, to ${nameOf(run, sent.to)}`;
     const words = message.hasWords ? `${message.words}${lost ? ", lost" : ""}` : [request, why].filter(Boolean).join(", ");
-    const spots = (rankOf(why) < 2 ? [4, 17, -9] : [4]).map((below) => ({ x: endX + 9 * towards, y: endY + below }));
-    if (words) add(arrowLabel(`saying ${towards > 0 ? "after" : "before"}`, words, { rank: rankOf(why), spots }));
+    const spots = (rankOf(why) < 2 ? [4, 17, -9] : [4, 12]).map((below) => ({ x: endX + 9 * towards, y: endY + below }));
+    if (words) add(arrowLabel(`saying ${towards > 0 ? "after" : "before"}`, words, { rank: rankOf(why), spots, avoidsArrows: rankOf(why) > 1 }));
     const cross = `M${endX - 4} ${endY - 4}l8 8m0 -8l-8 8`;
     const tip = `M${endX} ${endY}l${-7 * towards} -6m${7 * towards} 6l${-8 * towards} 2`;
-    add("path", { class: "message lost", "stroke-dasharray": "none", d: lost ? cross : tip });
+    add("path", { class: "message lost cross", "stroke-dasharray": "none", d: lost ? cross : tip });
   };
 
   const diamond = (x, y) => svg("path", { class: "note", d: `M${x} ${y - 4}l4 4l-4 4l-4 -4Z` });
@@ -172,8 +176,8 @@ const pictureOf = (run, drawn, axis, colour) => {
       ? svg("circle", { class: "mark", cx: x + (mark.lane ?? 0), cy: y, r: mark.lane === undefined ? 4.5 : 3 })
       : svg("rect", { class: "mark stores", style: `--c:${colour(mark.term)}`, x: x - 5, y: y - 5, width: 10, height: 10 });
     if (at === undefined) add(shape);
-    const words = fitting(mark.labels, Math.floor((width - 34 - (mark.indent ?? 0)) / (names ? 8 : 7.3)));
-    add("text", { x: x + 20 + (mark.indent ?? 0), y: y + 4, class: isWarning ? `${names} warning` : mark.isWide ? `${names} across` : names }, words);
+    const room = Math.floor((width - 34 - (mark.indent ?? 0)) / (names ? 8 : 7.3));
+    add(sideLabel(isWarning ? `${names} warning` : mark.isWide ? `${names} across` : names, mark.labels, room, { x: x + 20 + (mark.indent ?? 0), y: y + 4 }));
   };
 
   // A failure that lasts has a red line from its begin.
@@ -219,11 +223,15 @@ const pictureOf = (run, drawn, axis, colour) => {
   };
 
   // A layer for each sort of thing: what comes into view is added, and what has left it is removed.
-  const layers = new Map(["cuts", "ticks", "strips", "signs", "bars", "messages", "beats", "notes", "marks"].map((name) => [name, { group: svg("g", {}), shown: new Map() }]));
+  const layers = new Map(["cuts", "strips", "signs", "bars", "messages", "crosses", "beats", "notes", "marks", "ticks"].map((name) => [name, { group: svg("g", {}), shown: new Map() }]));
   const pins = svg("g", {});
   const guides = svg("g", {});
   target.classList.toggle("following", drawn.followed !== undefined);
-  target.replaceChildren(defs, guides, ...[...layers.values()].map((layer) => layer.group), pins);
+  // The times stay in view while the picture scrolls sideways.
+  const backdrop = svg("rect", { class: "backdrop", width: GUTTER - 10, height: axis.height });
+  const times = svg("g", {});
+  times.append(backdrop, layers.get("ticks").group);
+  target.replaceChildren(defs, guides, ...[...layers.values()].map((layer) => layer.group).filter((group) => !group.parentNode), pins, times);
   target.setAttribute("height", axis.height);
   let last = "";
 
@@ -235,7 +243,9 @@ const pictureOf = (run, drawn, axis, colour) => {
     for (const [{ sent }, element] of layers.get("messages").shown) element.classList.toggle("cause", traced.has(sent.number));
   };
 
-  const draw = (top, { width, leftOf, widthOf }, height, chosen) => {
+  const draw = (top, { width, leftOf, widthOf }, height, chosen, left = 0) => {
+    times.setAttribute("transform", `translate(${left})`);
+    backdrop.setAttribute("visibility", left > 0 ? "inherit" : "hidden");
     const columnX = (at) => leftOf(at) + 18;
     const tools = { hatched, xOf: (node) => columnX(drawn.columnOf(node) ?? 0) };
     const cursor = run.eventOf(chosen.event);
@@ -250,7 +260,9 @@ const pictureOf = (run, drawn, axis, colour) => {
       ticks: (add, tick) => add("text", { class: "quiet", x: 6, y: tick.y + 4 }, tick.words),
       bars: (add, bar) => drawBar(add, columnX(bar.column), widthOf(bar.column), bar),
       messages: (add, message) => drawMessage(add, columnX, message, message.sent === selected?.sent),
-      beats: (add, beat) => add("text", { class: "quiet", x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 }, fitting([...beat.labels, ...beat.shortLabels], Math.floor(Math.min(widthOf(beat.column) - 20, width - leftOf(beat.column) - 36) / 6.9))),
+      // A click on a cross must not reach an arrow that passes behind it.
+      crosses: (add, message) => add("circle", { class: "target", r: 7, ...stubOf(columnX, message) }),
+      beats: (add, beat) => add(sideLabel("quiet", [...beat.labels, ...beat.shortLabels], Math.floor(Math.min(widthOf(beat.column) - 20, width - leftOf(beat.column) - 36) / 6.9), { x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 })),
       notes: (add, note) => add(diamond(columnX(note.column) - 14, axis.heightOf(note.event))),
       marks: (add, mark) => drawMark(add, columnX(mark.column), Math.min(mark.isWide ? Infinity : widthOf(mark.column), width - leftOf(mark.column) - 6), mark, chosen),
     };
@@ -274,7 +286,9 @@ const pictureOf = (run, drawn, axis, colour) => {
         isChanged = true;
         if (event) element.dataset.event = event.number;
         if (thing.about) element.dataset.about = thing.about;
-        if (drawn.followed && (event || thing.about)) element.classList.add(thing.isFollowed ? "followed" : "dimmed");
+        if (name === "strips" || name === "signs") element.classList.add("of-chart");
+        const isFollowed = thing.isFollowed || [event, ...thing.changes ?? []].some((own) => drawn.followed?.events.has(own));
+        if (drawn.followed && (event || thing.about)) element.classList.add(isFollowed ? "followed" : "dimmed");
         if (name === "messages" && traced.has(event.number)) element.classList.add("cause");
         drawOne[name](adderTo(element), thing);
         shown.set(thing, element);
@@ -292,10 +306,11 @@ const pictureOf = (run, drawn, axis, colour) => {
     for (let node = 1; node < servers && run.header.groups && !drawn.columns; node += 1) {
       if (groupOf(run, node) !== groupOf(run, node - 1)) add("path", { class: "border", d: `M${columnX(node) - 18} 0V${axis.height}` });
     }
-    // With named groups many messages end at a column that has no bar, and the words of marks cross the borders.
-    guides.replaceChildren(...(drawn.columns ?? []).flatMap(({ party }, at) => [
+    // Each node has a lifeline, also while it has no bar.
+    const columns = drawn.columns ?? Array.from({ length: servers + drawn.clients.length + Math.min(1, drawn.sharing.length) }, () => ({}));
+    guides.replaceChildren(...columns.flatMap(({ party }, at) => [
       svg("path", { class: "guide", d: `M${columnX(at)} 0V${axis.end}` }),
-      ...(at > 0 && party !== drawn.columns[at - 1].party && [at - 1, at].some((side) => drawn.columns[side].party.canClose && !drawn.columns[side].isClosed)
+      ...(at > 0 && party && party !== drawn.columns[at - 1].party && [at - 1, at].some((side) => drawn.columns[side].party.canClose && !drawn.columns[side].isClosed)
         ? [svg("path", { class: "border", d: `M${leftOf(at)} 0V${axis.height}` })] : []),
     ]));
     const cursor = run.eventOf(chosen.event);
@@ -320,7 +335,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (parting) {
       const y = axis.heightOf(parting);
       add("path", { class: "parting", d: `M${GUTTER} ${y}H${width}`, "data-event": parting.number });
-      add("text", { class: "parting", x: width - 8, y: y - 6 }, fitting([`the run passes without: ${parting.text}`], Math.floor((width - GUTTER) / 8)));
+      add("text", { class: "parting", x: width - 8, y: y - 6 }, fitting([`the run passes without: ${run.header.story.neighbour.text}`, "the run passes without this"], Math.floor((width - GUTTER) / 8)));
     }
     drawPins(add, columnX, widthOf, chosen);
   };

@@ -8,14 +8,14 @@ const isFailure = ({ run: { header }, chosen }) => header.verdict === "fail" && 
 const headingSection = (subject) => {
   const { run, chosen, event } = subject;
   const own = isTransfer(event) ? transferWords(run, event) : markWords(run, event);
-  const step = run.header.story.steps[chosen.step];
-  const heading = htmlWith("h2", isFailure(subject) ? "wrong" : "", step && html("b", "", `${chosen.step + 1}`), step?.text || own);
+  // The story has the words of its own lines, and the top of the page has those of the failure.
+  const isTold = ["violation", "fail"].includes(event.kind) || own === run.header.story.steps[chosen.step]?.text;
+  const heading = !(chosen.step >= 0 && isTold) && htmlWith("h2", isFailure(subject) ? "wrong" : "", chosen.step >= 0 && html("b", "", `${chosen.step + 1}`), own);
   const [from, to] = sectionAround(run, run.placeOf(event.number));
   const changes = event.labels || event.joins ? run.events.slice(from, to + 1).filter((other) => other.labels || other.joins) : [];
   const node = nodeOf(run, event);
   const where = [`${momentOf(run, event.at, 6)}${run.header.clock ? "" : " s"}`, node !== "-" && node, event.thread && `thread ${event.thread}`];
   const lines = [
-    step && !["violation", "fail"].includes(event.kind) && changes.length === 0 && own !== step.text && own,
     event.kind !== "warning" && changes.map((change) => run.wordsOf(change)).join("; "),
     labOf(run).about?.(event),
     event.sentence,
@@ -54,9 +54,9 @@ const effectsSection = (subject) => {
 
 /**
  * @typedef {{ place: string, first_line: number, above: string[], marked: string[], below: string[] }} Excerpt
- * @type {(excerpt: Excerpt) => HTMLElement}
+ * @type {(excerpt: Excerpt, label?: string) => HTMLElement}
  */
-const excerptElement = ({ first_line: firstLine, above, marked: [before, marked, after], below }) => {
+const excerptElement = ({ first_line: firstLine, above, marked: [before, marked, after], below }, label) => {
   const lines = [...above, before + marked + after, ...below];
   // The panel is narrow, so the indentation that all lines have is left out.
   const indent = Math.min(before.length, ...lines.filter((line) => line.trim()).map((line) => line.search(/\S/)));
@@ -65,18 +65,19 @@ const excerptElement = ({ first_line: firstLine, above, marked: [before, marked,
     const code = htmlWith("code", "", ...parts);
     // A long line continues below its own start.
     code.style.setProperty("--indent", `${Math.max(0, line.search(/\S/) - indent) + 2}ch`);
-    return [html("i", "", `${firstLine + row}`), code];
+    return [html("i", "", `${firstLine + row}`), code, ...(label && row === above.length ? [html("p", "label", label)] : [])];
   }));
 };
 
 /** @type {Section} */
 const sourceSection = (subject) => {
   const { header } = subject.run;
+  if (subject.code) return [];
   const places = [isFailure(subject) && header.place, header.story.steps[subject.chosen.step]?.place].filter(Boolean);
   /** @type {Excerpt[]} */
   const excerpts = header.excerpts ?? [];
   return excerpts.filter((excerpt) => places.some((place) => `${place}:`.startsWith(`${excerpt.place}:`)))
-    .flatMap((excerpt) => [html("h3", "", excerpt.place), excerptElement(excerpt)]);
+    .flatMap((excerpt) => [html("h3", "", excerpt.place), excerptElement(excerpt, `${header.place}:`.startsWith(`${excerpt.place}:`) ? header.mark_label : undefined)]);
 };
 
 /**
@@ -86,7 +87,7 @@ const sourceSection = (subject) => {
 const commandElement = (id, text) => {
   const command = Object.assign(html("code"), { id });
   // A line does not end within an option.
-  command.append(...text.split(/ (?=--)/).flatMap((part) => [" ", html("span", "", part)]).slice(1));
+  command.append(...text.split(/ (?=--)/).flatMap((part) => [" ", Object.assign(html("span"), { textContent: part })]).slice(1));
   const copy = Object.assign(html("button", "", "Copy"), { id: `copy-${id}` });
   copy.addEventListener("click", () => copyText(command, text, copy));
   return htmlWith("p", "again", command, copy);
@@ -94,7 +95,7 @@ const commandElement = (id, text) => {
 
 /** @type {Section} */
 const recordSection = ({ run, chosen, event }) => {
-  const fields = htmlWith("details", "", html("summary", "", `The fields of event ${event.number}`), pairList([["kind", event.kind], ...fieldsOf(event)]));
+  const fields = htmlWith("details", "", html("summary", "", `The fields of event ${event.number}`), pairList([["kind", event.kind], ...fieldsOf(event)].map(([name, value]) => [name, literalCode(value)])));
   if (!run.header.rerun) return [fields];
   const moment = chosen.step >= 0 ? `line:${chosen.step + 1}` : `${(event.at / 1e6).toFixed(6)}s`;
   const command = `${run.header.rerun.replace("lab replay", "lab debug")} --at ${moment}`;

@@ -4,6 +4,7 @@
 /** The fields that only the page's own scripts read. */
 const INNER_FIELDS = new Set([
   "number", "at", "node", "thread", "kind", "causes", "digests", "finding", "label", "labels", "joins", "sentence", "life", "conclusion", "reason",
+  "section_end", "receipt", "is_replaced",
 ]);
 
 const CONTENTS_MAX = 100;
@@ -58,7 +59,7 @@ const eventWords = (run, event) => {
   if (event.kind === "invoke") return `${operationName(run, event)} begins`;
   const invoke = event.kind === "result" && run.eventOf(event.invoke);
   if (invoke) return `${operationName(run, invoke)} returns ${event.outcome}`;
-  const words = run.wordsOf(event);
+  const words = labOf(run).labels?.(event)?.[0] ?? run.wordsOf(event);
   const fields = words === event.kind || event.kind === "link" ? `: ${fieldsOf(event).map((pair) => pair.join(" ")).join(", ")}` : "";
   const node = ["call", "violation", "fail", "check"].includes(event.kind) ? "-" : nodeOf(run, event);
   return `${node === "-" ? "" : `${node}: `}${words}${fields}`;

@@ -4,8 +4,29 @@
 const ROWS_MAX = 200;
 
 /**
+ * The text of each event, in which a search looks. It has the values of the fields, but not their names.
+ * @type {(run: PageRun) => string[]}
+ */
+const searchedTexts = once((/** @type {PageRun} */ run) => run.events.map((event) => [
+  momentOf(run, event.at, 6), nodeOf(run, event), event.kind, eventWords(run, event), event.label, event.labels?.[0], event.thread,
+  ...fieldsOf(event).map(([, value]) => value),
+].join(" ").toLowerCase()));
+
+/**
+ * The events that have all words of a query. The words `kind:KIND` and `node:NAME` stand for the two menus.
+ * @type {(run: PageRun, query: string) => RunEvent[]}
+ */
+const eventsMatching = (run, query) => {
+  const words = query.toLowerCase().split(/\s+/).filter(Boolean);
+  return run.events.filter((event, place) => words.every((word) => {
+    if (word.startsWith("kind:")) return word === `kind:${event.kind}`.toLowerCase();
+    return word.startsWith("node:") ? word === `node:${nodeOf(run, event).replaceAll(" ", "_")}`.toLowerCase() : searchedTexts(run)[place].includes(word);
+  }));
+};
+
+/**
  * Returns the function that opens the list at an event.
- * @type {(run: PageRun, choose: { event: (number: number) => void }) => (number: number) => void}
+ * @type {(run: PageRun, choose: { event: (number: number) => void, matches: (query: string) => void }) => (number: number) => void}
  */
 const eventsOf = (run, choose) => {
   const dialog = /** @type {HTMLDialogElement} */ (elementOf("events"));
@@ -56,23 +77,23 @@ const eventsOf = (run, choose) => {
       first = Math.max(0, at - ROWS_MAX / 2);
       batch = found.slice(first, first + ROWS_MAX).map(rowOf);
       const end = first + batch.length;
-      rows.replaceChildren(...(first > 0 ? [moreButton("Earlier events", first - 1)] : []), ...batch, ...(end < found.length ? [moreButton("Later events", end)] : []));
+      rows.replaceChildren(...(first > 0 ? [moreButton("First match", 0), moreButton("Earlier events", first - 1)] : []), ...batch, ...(end < found.length ? [moreButton("Later events", end), moreButton("Last match", Infinity)] : []));
     }
     highlight(at);
     batch[at - first]?.scrollIntoView({ block: isNew ? "center" : "nearest" });
     if (takesFocus) batch[at - first]?.focus();
   };
 
-  /** @type {(event: RunEvent) => string} */
-  const textOf = (event) => [momentOf(run, event.at, 6), nodeOf(run, event), event.kind, eventWords(run, event), event.thread, ...fieldsOf(event).flat()].join(" ").toLowerCase();
-  /** @type {string[]} The text of each event that a search has looked at. */
-  const texts = [];
+  const query = () => [kind.value && `kind:${kind.value}`, node.value && `node:${node.value.replaceAll(" ", "_")}`, filter.value].filter(Boolean).join(" ");
+  elementOf("highlight").addEventListener("click", () => {
+    dialog.close();
+    choose.matches(query());
+  });
 
   /** @type {(from: number) => void} Highlights the first match from this event on. */
   const search = (from) => {
-    const words = filter.value.toLowerCase().split(/\s+/).filter(Boolean);
-    found = run.events.filter((event, place) => (!kind.value || event.kind === kind.value)
-      && (!node.value || nodeOf(run, event) === node.value) && words.every((word) => (texts[place] ??= textOf(event)).includes(word)));
+    found = eventsMatching(run, query());
+    elementOf("highlight").hidden = found.length === 0 || found.length === run.events.length;
     setText(elementOf("count"), `${found.length < run.events.length ? `${found.length} of ` : ""}${run.events.length} events`);
     batch = [];
     moveTo(1 + lastUpTo(found, from - 1, ({ number }) => number), false);

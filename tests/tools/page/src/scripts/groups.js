@@ -57,7 +57,7 @@ const namedCallsOf = (run) => {
 };
 
 // The bars and marks of calls. In a closed column only the `wanted` calls have words, and the others are thin lines.
-const callBarsOf = (run, { columns, columnOf }, wanted, followed) => {
+const callBarsOf = (run, { columns, columnOf }, wanted) => {
   const places = orderOf(run);
   const isThin = (call) => columns[columnOf(call.invoke.node)].isClosed && !wanted.has(call);
   const all = [...clientCallsOf(run).values()];
@@ -65,13 +65,13 @@ const callBarsOf = (run, { columns, columnOf }, wanted, followed) => {
   const slots = new Map(lanes.flatMap((lane, at) => lane.map((call) => [call, at / Math.max(lanes.length, 12)])));
   const bars = all.map((call) => ({
     column: columnOf(call.invoke.node), look: "call", term: 0, from: call.invoke, to: call.result, event: call.invoke,
-    slot: isThin(call) ? slots.get(call) : undefined, isNotable: call.isNotable, isFollowed: call === followed,
+    slot: isThin(call) ? slots.get(call) : undefined, isNotable: call.isNotable,
   }));
   const marks = all.filter((call) => !isThin(call)).flatMap((call) => [call.invoke, call.result].filter(Boolean).map((event) => {
     const { node, call: number } = call.invoke;
     const who = partyOf(run, node).canClose ? `${nameOf(run, node)} ` : "";
     const place = event === call.invoke && places.has(number) ? `#${places.get(number)} ` : "";
-    return { column: columnOf(node), event, changes: [event], labels: [`${place}${who}${event.what ?? event.outcome}`], term: null, isFollowed: call === followed };
+    return { column: columnOf(node), event, changes: [event], labels: [`${place}${who}${event.what ?? event.outcome}`], term: null };
   }));
   return { bars, marks };
 };
@@ -82,18 +82,13 @@ const wordsBetween = (run, { sent }, isOfCall) => {
   return (isOfCall ? labOf(run).reply?.(sent)?.label : undefined) ?? clipped(sent.says, 18);
 };
 
-// `view.open` has the names of the open parties, and `view.call` the number of the call that is followed.
+// `view.open` has the names of the open parties, and the rest of `view` says what is followed.
 const groupsDrawnOf = (run, view) => {
   const layout = layoutOf(run, view.open ?? []);
   const { columns, columnOf } = layout;
   const isClosed = (node) => columns[columnOf(node)].isClosed;
-  const followed = clientCallsOf(run).get(view.call);
-  const wanted = new Set([...namedCallsOf(run), ...(followed ? [followed] : [])]);
-
-  // The followed call has its own messages, and the requests and replies that the lab names.
-  const answers = new Set(followed?.lab.replies);
-  const ofLab = rpcsOf(run).filter(({ replies }) => replies.some(({ sent }) => answers.has(sent.number)));
-  const own = new Set([...(followed?.messages ?? []), ...ofLab.flatMap(({ request, replies }) => [request, ...replies])]);
+  const followed = followedOf(run, view);
+  const wanted = new Set([...namedCallsOf(run), ...(followed?.call ? [followed.call] : [])]);
   const calls = new Map([...clientCallsOf(run).values()].flatMap((call) => call.messages.map((message) => [message, call])));
   const isShown = (message) => columnOf(message.sent.from) !== columnOf(message.sent.to)
     && (view.heartbeats || !calls.has(message) || wanted.has(calls.get(message)) || !isClosed(calls.get(message).invoke.node));
@@ -102,8 +97,8 @@ const groupsDrawnOf = (run, view) => {
   const kept = view.heartbeats ? { messages: shown, heartbeats: [] } : sorted(run, named, shown, (message) => calls.has(message));
   const messages = kept.messages.map((message) => {
     const isBetween = partyOf(run, message.sent.from) !== partyOf(run, message.sent.to);
-    const isFollowed = own.has(message);
-    return { ...message, isFollowed, hasWords: isFollowed || wanted.has(calls.get(message)), words: isBetween ? wordsBetween(run, message, calls.has(message)) : undefined };
+    const isFollowed = followed?.call && followed.events.has(message.sent);
+    return { ...message, hasWords: isFollowed || wanted.has(calls.get(message)), words: isBetween ? wordsBetween(run, message, calls.has(message)) : undefined };
   });
 
   const changes = changesOf(run, view);
@@ -113,12 +108,11 @@ const groupsDrawnOf = (run, view) => {
     ...things.filter((thing) => groupOf(run, thing.column) && isApart(thing)).map(moved),
     ...columns.flatMap((column, at) => (column.isClosed && column.party.group ? merge(at, column, things.filter((thing) => column.nodes.includes(thing.column))) : [])),
   ];
-  const ofCalls = callBarsOf(run, layout, wanted, followed);
-  const ofItinerary = new Set(followed ? itineraryOf(run, followed).map(({ event }) => event) : []);
+  const ofCalls = callBarsOf(run, layout, wanted);
   const marks = [
     ...changes.marks.map((mark) => moved(isApart(mark) ? mark : { ...mark, term: null, isWide: true, labels: closedWords(run, mark) })).filter(({ labels }) => labels),
     ...outsideCrashes(run, columnOf),
-    ...narratedMarks(run, (event) => columnOf(serverOf(event, run.columns))).map((mark) => ({ ...mark, isFollowed: ofItinerary.has(mark.event) })),
+    ...narratedMarks(run, (event) => columnOf(serverOf(event, run.columns))),
     ...ofCalls.marks,
   ].sort((a, b) => a.event.number - b.event.number);
   const cuts = merged(changes.cuts, closedCuts).filter(({ from, to }) => to?.at !== from.at);

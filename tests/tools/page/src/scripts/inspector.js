@@ -3,7 +3,7 @@
 // returns its elements, or none if it has nothing to say about the selection.
 
 /**
- * @typedef {{ event?: number, entry?: number, row?: number }} Target The parts of the selection that a link changes.
+ * @typedef {Partial<Chosen> & { follow?: number }} Target The parts of the selection that a link changes.
  *
  * @typedef {object} Subject What a section may use.
  * @property {PageRun} run
@@ -11,6 +11,7 @@
  * @property {Chosen} chosen
  * @property {RunEvent} event The selected event.
  * @property {ClusterView} state The servers after that event.
+ * @property {(event: number) => ClusterView} stateAfter
  * @property {any} drawn What the diagram shows.
  * @property {ServerGroup[]} groups The groups whose logs are shown.
  * @property {(target: Target, ...content: (Node | string)[]) => HTMLElement} link
@@ -20,17 +21,14 @@
  */
 
 /** @type {() => Record<string, Section>} */
-const codeSections = () => ({ turn: turnSection, origins: originsSection, turns: otherTurnsSection });
-
-/** @type {() => Record<string, Section>} */
 const eventSections = () => ({
   heading: headingSection,
   message: messageSection,
-  ...codeSections(),
+  handler: handlerSection,
+  source: sourceSection,
   causes: causesSection,
   effects: effectsSection,
-  source: sourceSection,
-  operation: operationSection,
+  operation: lifeSection,
   stages: stagesSection,
   folded: foldedSection,
   state: stateSection,
@@ -39,22 +37,19 @@ const eventSections = () => ({
 });
 
 /**
- * The sections by their CSS classes, from top to bottom. A selected row of code comes before its event, which is left
- * out if it belongs to another turn.
+ * The sections by their CSS classes, from top to bottom. What the reader follows comes before the event, which is left out
+ * if it only marks the place of a row from another turn.
  * @type {(subject: Subject) => Record<string, Section>}
  */
-const inspectorSections = ({ chosen }) => ({
+const inspectorSections = ({ chosen, drawn }) => ({
+  value: valueSection,
+  executions: executionsSection,
   entry: entrySection,
-  ...(chosen.row !== undefined && codeSections()),
+  ...(drawn.followed && { operation: lifeSection }),
+  origins: originsSection,
   ...(!chosen.isOfOtherTurn && eventSections()),
+  turns: turnFinderSection,
 });
-
-/** @type {(name: string, className: string, ...content: (Node | string | false | undefined)[]) => HTMLElement} */
-const htmlWith = (name, className, ...content) => {
-  const element = html(name, className);
-  element.append(...content.filter(Boolean));
-  return element;
-};
 
 /**
  * A list of names with their values.
@@ -74,53 +69,54 @@ const eventList = ({ run, event: selected, link }, lines) => htmlWith("ol", "", 
 }));
 
 /**
- * @param {PageRun} run
- * @param {{ select: (target: Target) => void, addressOf: (target: Target) => string }} page
+ * Returns a link that selects `target`. With a modifier, the browser opens its address in another tab.
+ * @type {(page: { select: (target: Target) => void, addressOf: (target: Target) => string }) => Subject["link"]}
  */
-const inspectorOf = (run, page) => {
+const linkerOf = (page) => (target, ...content) => {
+  const anchor = htmlWith("a", "", ...content);
+  anchor.setAttribute("href", page.addressOf(target));
+  anchor.addEventListener("click", (click) => {
+    if (click.metaKey || click.ctrlKey || click.shiftKey) return;
+    click.preventDefault();
+    page.select(target);
+  });
+  return anchor;
+};
+
+const inspectorOf = () => {
   const panel = elementOf("inspector");
   let shown = "";
-  /** @type {CodeTurn | undefined} */
-  let shownTurn;
-
-  /** @type {Subject["link"]} */
-  const link = (target, ...content) => {
-    const anchor = htmlWith("a", "", ...content);
-    anchor.setAttribute("href", page.addressOf(target));
-    anchor.addEventListener("click", (click) => {
-      // With a modifier, the browser opens the address in another tab.
-      if (click.metaKey || click.ctrlKey || click.shiftKey) return;
-      click.preventDefault();
-      page.select(target);
-    });
-    return anchor;
-  };
-
   return {
-    /** @type {(given: Omit<Subject, "run" | "link" | "select">) => void} */
-    show: (given) => {
-      const focused = panel.contains(document.activeElement) ? document.activeElement : null;
+    /** @type {(subject: Subject) => void} */
+    show: (subject) => {
       const { scrollTop } = panel;
-      const codeScrollTop = document.getElementById("code-rows")?.scrollTop;
-      const subject = { ...given, run, link, select: page.select };
-      panel.replaceChildren(...Object.entries(inspectorSections(subject)).flatMap(([name, section]) => {
+      const listTop = panel.querySelector(".rows")?.scrollTop;
+      refill(panel, Object.entries(inspectorSections(subject)).map(([name, section]) => {
         const element = htmlWith("section", `of-${name}`, ...section(subject));
-        return element.hasChildNodes() ? [element] : [];
+        return element.hasChildNodes() && element;
       }));
-      const selection = selectionAddress(given.chosen);
+      // A list that the reader follows keeps its place.
+      const { value, runs } = subject.chosen;
+      const selection = `${value ?? runs ?? subject.drawn.followed?.title ?? selectionAddress(subject.chosen)}`;
       panel.scrollTop = selection === shown ? scrollTop : 0;
+      const current = /** @type {HTMLElement | null} */ (panel.querySelector(".rows [aria-current]"));
+      const list = current?.closest(".rows");
+      if (current && list) {
+        const room = list.clientHeight - current.offsetHeight;
+        list.scrollTop = Math.min(current.offsetTop, Math.max(current.offsetTop - room, (selection === shown ? listTop : undefined) ?? current.offsetTop - room / 2));
+      }
       shown = selection;
-      const box = document.getElementById("code-rows");
-      const turn = selectedRow(subject)?.turn;
-      if (box) scrollToRow(box, turn === shownTurn ? codeScrollTop : undefined);
-      shownTurn = turn;
-      // A link that had the focus is gone now, and the keyboard must not lose its place.
-      if (focused) (document.getElementById(given.chosen.row === undefined ? focused.id : "code-rows") ?? panel).focus({ preventScroll: true });
     },
     /** While the player runs, nothing is selected. */
     clear: () => panel.replaceChildren(html("p", "values", "Pause to inspect a moment, or click a message.")),
   };
 };
+
+/**
+ * Says that the page could not do exactly what was asked. The next selection removes the notice.
+ * @type {(words: string) => void}
+ */
+const showNotice = (words) => setText(elementOf("notice"), words);
 
 /**
  * Shows a text beside the pointer, or hides it if it is empty.

@@ -32,6 +32,7 @@
 //
 //   html(tag, className, text), svg(tag, attributes, text)   a new element
 //   nameOf(run, node), groupOf(run, node)                    a node's name, and its `ServerGroup` if it is a server
+//   rpcsOf(run)                                              each request with its replies, as `{ request, replies }`
 //   momentOf(run, at)                                        a time as the page prints it
 //   once(compute), grouped(things, keyOf)                    a function of a run that caches its value; a Map of lists
 //
@@ -50,15 +51,21 @@
  *   the CSS classes `look` and the text `sign`, followed by its words.
  * @property {Chart} [chart] A chart between the times and the nodes.
  * @property {(event: RunEvent) => string[] | undefined} [labels] The words at the mark of an event with a narration, in
- *   forms from long to short. The page takes the first form that fits.
+ *   forms from long to short. The page takes the first form that fits. The first form names an event without a narration.
+ * @property {{ noun: string, all: Thing[] }} [things] What a reader can follow besides calls, such as ballots.
  * @property {(event: RunEvent) => string | undefined} [about] More words about a mark, for the inspector and the pointer.
  * @property {(node: number) => string | undefined} [role] The word after the name of a node, above its column. It does
  *   not apply to Raft's servers, to clients with recorded calls, or to nodes outside of named groups.
  * @property {(group: ServerGroup) => string | undefined} [tint] The CSS colour behind a group's name.
  * @property {(call: ClientCall) => CallNotes | undefined} [call] What the lab knows about a client's call.
- * @property {{ words: string, headings: string[] }} [notableCalls] The menu "Follow a call WORDS", and its headings.
+ * @property {{ words: string, headings: string[] }} [notableCalls] The calls WORDS have these headings in the menu.
  * @property {(sent: RunEvent) => { label: string, line: string } | undefined} [reply] The words for a reply to a client:
  *   on its arrow, and in the lines about a followed call.
+ *
+ * @typedef {object} Thing
+ * @property {string} title
+ * @property {{ event: RunEvent, text?: string, isStrong?: boolean }[]} lines Its life, in order. The diagram highlights
+ *   these events, and their messages. No other thing begins with the same event.
  *
  * @typedef {object} Chart
  * @property {string} title It stands beside the names of the groups, if the run has named groups.
@@ -77,9 +84,9 @@
  * @property {number} from The height of its top.
  * @property {number} to The height of its bottom.
  * @property {(add: typeof svg, tools: ShapeTools) => void} draw `add` makes an SVG element, and adds it to the shape.
- * @property {RunEvent} [event] A click chooses this event.
+ * @property {RunEvent} [event] A click chooses this event, and follows the thing that it belongs to.
  * @property {string} [about] The text that is shown while the pointer is on the shape.
- * @property {boolean} [isFollowed] While a call is followed, the other shapes with an `event` or an `about` fade.
+ * @property {boolean} [isFollowed] While something is followed, the other shapes with an `event` or an `about` fade.
  *
  * @typedef {object} ShapeTools
  * @property {(colour: string, lineWidth: number) => string} hatched A `fill` of diagonal lines.
@@ -134,7 +141,7 @@ const labOf = once((/** @type {Run} */ run) => {
  * @type {(run: Run) => void}
  */
 const showLabLook = (run) => {
-  const { style, legend = [], notableCalls } = labOf(run);
+  const { style, legend = [] } = labOf(run);
   if (style) document.head.append(html("style", "", style));
   const lines = legend.map((entries) => {
     const line = html("p");
@@ -146,7 +153,6 @@ const showLabLook = (run) => {
     return line;
   });
   document.getElementById("legend")?.prepend(...lines);
-  document.getElementById("key-of-calls")?.toggleAttribute("hidden", !notableCalls);
 };
 
 /**

@@ -8,11 +8,15 @@
  * @typedef {object} LabelPlan
  * @property {number} rank Labels with a lower rank choose first.
  * @property {Point[]} spots The possible anchors, the best one first. A label is hidden if none of them is free.
+ * @property {boolean} [avoidsArrows] True for the label of a lost message, which would seem to be that of an arrow below it.
  * @property {Box} [box] The label's box, relative to its anchor.
  */
 
 /** @type {WeakMap<Element, LabelPlan>} */
 const labelPlans = new WeakMap();
+
+/** @type {WeakMap<Element, Point[]>} The ends of each arrow. */
+const arrowLines = new WeakMap();
 
 /** The height of the strips by which boxes are looked up. It exceeds the height of any text. */
 const LABEL_STRIP = 40;
@@ -38,6 +42,13 @@ const arrowLabel = (className, words, plan) => {
 const boxesTouch = (one, other) => one.x < other.x + other.width + 2 && other.x < one.x + one.width + 2
   && one.y + LABEL_LEADING < other.y + other.height && other.y + LABEL_LEADING < one.y + one.height;
 
+/** @type {(line: Point[], box: Box) => boolean} */
+const crosses = ([from, to], box) => {
+  const [left, right] = [Math.max(box.x, Math.min(from.x, to.x)), Math.min(box.x + box.width, Math.max(from.x, to.x))];
+  const heights = [left, right].map((x) => from.y + ((to.y - from.y) * (x - from.x)) / (to.x - from.x));
+  return left < right && Math.min(...heights) < box.y + box.height && Math.max(...heights) > box.y;
+};
+
 /**
  * Moves or hides each label of `picture`, which is `width` pixels wide.
  * @type {(picture: Element, width: number) => void}
@@ -52,17 +63,18 @@ const placeLabels = (picture, width) => {
 
   // All measuring comes before any moving, so that the browser lays out the picture only once.
   const labels = [];
-  for (const element of /** @type {NodeListOf<SVGGraphicsElement>} */ (picture.querySelectorAll("text, .pin, .mark"))) {
+  for (const element of /** @type {NodeListOf<SVGGraphicsElement>} */ (picture.querySelectorAll("text, .pin, .mark, .cross"))) {
     const plan = labelPlans.get(element);
     if (plan) labels.push({ element, plan, box: (plan.box ??= element.getBBox()) });
     else take(element.getBBox());
   }
+  const arrows = [...picture.querySelectorAll(".message")].map((arrow) => arrowLines.get(arrow)).filter((line) => line !== undefined);
   for (const { element, plan, box } of labels.sort((a, b) => a.plan.rank - b.plan.rank)) {
     const boxes = plan.spots.map(({ x, y }) => {
       const left = Math.max(GUTTER, Math.min(width - box.width - 2, x + box.x));
       return { x: left, y: y + box.y, width: box.width, height: box.height };
     });
-    const free = boxes.find(isFree);
+    const free = boxes.find((spot) => isFree(spot) && !(plan.avoidsArrows && arrows.some((line) => crosses(line, spot))));
     element.setAttribute("visibility", free ? "inherit" : "hidden");
     const { x, y } = free ?? boxes[0];
     element.setAttribute("transform", `translate(${x - box.x} ${y - box.y})`);

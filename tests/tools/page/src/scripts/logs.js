@@ -77,7 +77,10 @@ const entryBoxes = (log, { edges, xs, hasCells }, colour) => {
     elements.push(svg("rect", { ...box, class: `stretch${look}`, style, "data-term": term, "data-last": last }));
     const forms = count > 1 ? [`term ${term}, ${count} entries`, `${term} \u00d7${count}`, `${term}`] : [`${term}`];
     const words = formWithin(forms, width);
-    if (words) elements.push(svg("text", { class: `term${look}`, style, x: xs[from] + width / 2 - 0.5, y: 11.5 }, words));
+    const x = xs[from] + width / 2 - 0.5;
+    if (words) elements.push(svg("text", { class: `term${look}`, style, x, y: 11.5 }, words));
+    // A narrow box has its term on its side.
+    else if (width >= LOG_LETTER && term < 100) elements.push(svg("text", { class: `term turned${look}`, style, transform: `translate(${x + 3} ${LOG_BAR / 2}) rotate(-90)` }, `${term}`));
     from = to;
   }
   return elements;
@@ -94,7 +97,7 @@ const logElements = (run, log, reference, scale, { colour, facts }, width) => {
   const elements = entryBoxes(log, scale, colour);
   if (base > 0) {
     const room = xOf(base) - xOf(0);
-    const forms = [`snapshot up to ${base}, term ${baseTerm}`, `snapshot ${base} t${baseTerm}`, `snap. ${base} t${baseTerm}`, `${base} t${baseTerm}`];
+    const forms = [`snapshot up to ${base}, term ${baseTerm}`, `snapshot ${base} t${baseTerm}`, `${base} t${baseTerm}`];
     elements.push(
       svg("rect", { class: "snapshot", x: xOf(0) + 0.5, width: Math.max(0.5, room - 2), height: LOG_BAR, rx: 7, "data-term": baseTerm, "data-last": base }),
       svg("text", { class: "snapshot", x: xOf(0) + room / 2, y: 11.5 }, formWithin(forms, room)),
@@ -156,7 +159,7 @@ const drawGroupLogs = (target, run, group, state, look, width) => {
 
 /**
  * @param {PageRun} run
- * @param {(index: number | undefined) => void} selectEntry
+ * @param {(index: number | undefined, group?: string) => void} selectEntry
  */
 const logPanelOf = (run, selectEntry) => {
   const panel = elementOf("logs");
@@ -176,7 +179,7 @@ const logPanelOf = (run, selectEntry) => {
     };
     target.addEventListener("click", (event) => {
       showTip("");
-      selectEntry(entryUnder(/** @type {MouseEvent} */ (event)).index);
+      selectEntry(entryUnder(/** @type {MouseEvent} */ (event)).index, group.name);
     });
     target.addEventListener("pointerleave", () => showTip(""));
     target.addEventListener("pointermove", (event) => {

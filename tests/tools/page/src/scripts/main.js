@@ -14,8 +14,13 @@ const start = () => {
   let view, drawn, axis, geometry, picture, colour, drawStates, drawOverview;
   // The name of the group that is open only because the chosen event lies inside it.
   let revealed;
-  // False while the selection comes from the address or from a key that is held down. Back skips those.
-  let isDeliberate = true;
+  // How the selection is changing, which decides what Back returns to (`address.js`).
+  let how = "jump";
+  const as = (way, action) => {
+    how = way;
+    action();
+    how = "jump";
+  };
 
   const measure = (width = scroll.clientWidth, isOnPaper = false) => {
     geometry = geometryOf(run, drawn, width, isOnPaper);
@@ -24,21 +29,24 @@ const start = () => {
     if (drawn.columns) showBands(run, drawn, geometry, toggle);
   };
 
+  // The inspector moves below the story if the diagram needs its room.
+  const fitPanes = () => document.body.classList.toggle("broad", !code && !drawn.columns && geometryOf(run, drawn, 0).width > innerWidth * 0.55 - 36);
+
   const layOut = (wanted) => {
     if (JSON.stringify(wanted) === JSON.stringify(view)) return;
     view = wanted;
     document.body.classList.toggle("wide", view.wide);
     document.body.classList.toggle("play", view.play);
     for (const name of SWITCHES) document.getElementById(name).ariaPressed = view[name];
+    document.body.classList.toggle("diagram", view.diagram);
     drawn = drawnOf(run, view);
+    fitPanes();
     colour = coloursOf(drawn);
     logs.setGroups(serverGroupsOf(run).filter(({ name }) => view.play || !drawn.columns?.some(({ party, isClosed }) => isClosed && party.name === name)));
     drawStates = statesOf(run, drawn, stateAt, colour);
     axis = axisOf(run, drawn, scroll.clientHeight, view.zoom);
     picture = pictureOf(run, drawn, axis, colour);
-    drawOverview = overviewOf(run, drawn, axis, colour, (y) => {
-      scroll.scrollTop = y - scroll.clientHeight / 2;
-    });
+    drawOverview = overviewOf(run, drawn, axis, colour, (event, isDrag) => as(isDrag ? "stay" : "jump", () => choose.event(event.number, { mayOpen: false })));
     document.getElementById("paper").style.height = `${axis.height}px`;
     measure();
     draw(true);
@@ -56,7 +64,7 @@ const start = () => {
       const { scrollTop, scrollLeft, clientHeight } = scroll;
       for (const id of ["bands", "states"]) document.getElementById(id).style.setProperty("--scrolled", `${scrollLeft}px`);
       drawOverview(scrollTop, clientHeight, false);
-      picture.draw(scrollTop, geometry, clientHeight, chosen);
+      picture.draw(scrollTop, geometry, clientHeight, chosen, scrollLeft);
     });
   };
 
@@ -88,34 +96,38 @@ const start = () => {
   };
 
   const choose = {
-    event: (number, step = steps.findIndex((other) => other.event === number), mayOpen = true, after = undefined, row = undefined) => {
+    event: (number, { step = steps.findIndex((other) => other.event === number), mayOpen = true, after, row, message, value, runs } = {}) => {
       const event = run.eventOf(number);
       if (!event) return;
       player.cancel();
+      showNotice("");
       if (mayOpen && drawn.columns) reveal(event, step >= 0);
       const turn = code?.rows[row]?.turn;
-      const isOfOtherTurn = turn !== undefined && code.rowAt(event)?.turn !== turn;
-      Object.assign(chosen, { event: number, step, after, row, rowNode: turn?.node ?? undefined, isOfOtherTurn });
+      const isOfOtherTurn = turn !== undefined && code.rowAt(event)?.turn !== turn && step < 0;
+      Object.assign(chosen, { event: number, step, after, row, message, value, runs, rowNode: turn?.node ?? undefined, isOfOtherTurn });
       const state = view.play && after !== undefined ? stateAt(run.placeOf(number)) : stateAfter(number);
-      inspector.show({ code, chosen, event, state, drawn, groups: logs.groups() });
+      const subject = { run, code, chosen, event: run.eventOf(message) ?? event, state, stateAfter, drawn, groups: logs.groups(), link, select };
+      inspector.show(subject);
+      editor?.show(subject);
       show(number);
       showStory(chosen);
-      showCall(drawn.followed);
+      showFollowed(drawn.followed);
       const column = drawn.columnOf(chosen.rowNode ?? serverOf(event, run.columns) ?? event.node ?? undefined);
       if (mayOpen && column !== undefined) scrollSideways(column, column);
       const y = axis.heightOf(event);
       if (y < scroll.scrollTop + 60 || y > scroll.scrollTop + scroll.clientHeight - 60) scroll.scrollTop = y - scroll.clientHeight * 0.7;
-      writeAddress(chosen, view, playback, isDeliberate);
+      writeAddress(chosen, view, playback, how);
       draw();
     },
     step: (at, mayOpen) => {
-      if (steps[at]) choose.event(steps[at].event, at, mayOpen);
+      if (steps[at]) choose.event(steps[at].event, { step: at, mayOpen });
     },
     next: (by) => {
       player.pause();
       const near = by > 0 ? steps.findIndex(({ event }) => event > chosen.event) : steps.findLastIndex(({ event }) => event < chosen.event + (chosen.after ?? 0));
       choose.step(chosen.step < 0 ? near : chosen.step + by);
     },
+    matches: (find) => change({ find, follow: undefined }),
     // The next one of these events.
     among: (events, by) => choose.event((by > 0 ? events.find(({ number }) => number > chosen.event) : events.findLast(({ number }) => number < chosen.event))?.number),
   };
@@ -123,32 +135,37 @@ const start = () => {
   const showStory = storyOf(run, choose, code);
   const showEvents = eventsOf(run, choose);
   const showWhatIf = whatIfOf(run);
-  const showCall = callPanelOf(run, (call) => follow(call));
-  const chooseAgain = () => choose.event(chosen.event, chosen.step, false, chosen.after, chosen.row);
-  // The selection that a link of the inspector leads to. A link changes only the parts that its target names.
-  // A row brings its own event along.
+  const showFollowed = followMenuOf(run, (first) => follow(first));
+  const chooseAgain = (mayOpen = false) => choose.event(chosen.event, { ...chosen, mayOpen });
+  // The selection that a link leads to. A link changes only the parts that its target names, but a new place ends all that
+  // belongs to the old one. A row brings its own event along.
   const withTarget = (given) => {
     const target = "row" in given ? { event: eventOfRow(run, code.rows[given.row])?.number, ...given } : given;
     const step = steps.findIndex(({ event }) => event === target.event);
-    return { ...chosen, ...("event" in target && { step, after: undefined, row: undefined }), ...target };
+    const fresh = { step, after: undefined, row: undefined, message: undefined, value: undefined, runs: undefined };
+    return { ...chosen, ...("event" in target && fresh), ...target };
   };
-  const select = (target) => {
+  const select = ({ follow: first, ...target }) => {
     player.pause();
+    if (first) return change({ follow: first, find: undefined });
     Object.assign(chosen, withTarget(target));
-    choose.event(chosen.event, chosen.step, "event" in target || "row" in target, chosen.after, chosen.row);
+    if (chosen.entry === undefined) chosen.group = undefined;
+    chooseAgain("event" in target || "row" in target);
   };
-  const inspector = inspectorOf(run, { select, addressOf: (target) => addressOf(withTarget(target), view, playback) });
-  const logs = logPanelOf(run, (entry) => select({ entry }));
+  const link = linkerOf({ select, addressOf: ({ follow = view.follow, ...target }) => addressOf(withTarget(target), { ...view, follow }, playback) });
+  const inspector = inspectorOf();
+  const editor = code && editorOf(run, code, (target, isStep) => as(isStep ? "step" : "jump", () => select(target)));
+  const logs = logPanelOf(run, (entry, group) => select({ entry, group }));
   const player = playerOf(run, playback, {
-    choose: ({ event, step, after }) => choose.event(event, step, false, after),
-    saveSettings: () => writeAddress(chosen, view, playback, false),
+    choose: ({ event, ...rest }) => as("step", () => choose.event(event, { ...rest, mayOpen: false })),
+    saveSettings: () => writeAddress(chosen, view, playback, "stay"),
     starts: inspector.clear,
     drawLogs: (state, look) => logs.draw(state, { ...look, entry: chosen.entry }),
   });
   document.getElementById("play").hidden = !canPlay(run);
   const switchView = () => {
-    layOut({ ...view, play: !view.play });
-    choose.event(chosen.event, chosen.step, chosen.step >= 0, chosen.after, chosen.row);
+    layOut({ ...view, play: !view.play, diagram: Boolean(code) });
+    chooseAgain(chosen.step >= 0);
     document.getElementById(view.play ? "go" : "scroll").focus();
   };
 
@@ -180,17 +197,23 @@ const start = () => {
     const party = run.eventOf(chosen.event) && partyAt(run, run.eventOf(chosen.event));
     toggle(party?.canClose ? [party] : partiesOf(run).filter(({ group, canClose }) => group && canClose));
   };
-  // Follows a call from its begin, or follows none.
-  const follow = (call) => {
-    change({ call: call?.invoke.number });
-    if (!call) return;
-    choose.event(call.invoke.number);
-    scroll.scrollTop = axis.heightOf(call.invoke) - 70;
+  // Follows a thing from its first event, or follows none.
+  const follow = (first) => {
+    if (!first) return change({ follow: undefined, find: undefined });
+    player.pause();
+    layOut({ ...view, follow: first, find: undefined });
+    choose.event(first);
+    scroll.scrollTop = axis.heightOf(run.eventOf(first)) - 70;
   };
   const followNext = (by) => {
-    const calls = notableCallsOf(run);
-    const at = calls.indexOf(drawn.followed);
-    if (calls.length > 0) follow(calls.at(at < 0 ? Math.min(0, by) : (at + by) % calls.length));
+    const all = [...followablesOf(run).keys()];
+    const at = all.indexOf(view.follow);
+    if (all.length > 0) follow(all.at(at < 0 ? Math.min(0, by) : (at + by) % all.length));
+  };
+  // In a narrow window, only one of the diagram and the code is shown.
+  const showPane = (diagram) => {
+    change({ diagram });
+    document.getElementById(!diagram ? "source" : view.play ? "go" : "scroll").focus({ preventScroll: true });
   };
   const zoom = (by) => change({ zoom: ZOOMS[ZOOMS.indexOf(view.zoom) + by] ?? view.zoom });
   const marks = () => drawn.marks.map(({ event }) => event);
@@ -204,15 +227,22 @@ const start = () => {
     "/": () => showEvents(chosen.event), e: () => showEvents(chosen.event), i: () => showWhatIf(run.eventOf(chosen.event)),
     "+": () => zoom(1), "=": () => zoom(1), "-": () => zoom(-1),
     t: () => change({ notes: !view.notes }), h: () => change({ heartbeats: !view.heartbeats }), w: () => change({ wide: !view.wide }),
-    ...(run.hasNamedGroups && { g: toggleChosen, c: () => followNext(1), C: () => followNext(-1) }),
+    c: () => followNext(1), C: () => followNext(-1), "?": () => document.getElementById("help").showModal(),
+    ...(run.hasNamedGroups && { g: toggleChosen }),
     d: () => document.getElementById("inspector").focus(), l: () => {
       document.getElementById("entry").focus();
       document.getElementById("entry").select();
     },
-    ...(code && { x: () => (document.getElementById("code-rows") ?? document.getElementById("inspector")).focus() }),
+    ...(code && {
+      x: () => showPane(!view.diagram),
+      f: () => {
+        showPane(false);
+        document.getElementById("code-search").select();
+      },
+    }),
     Escape: () => {
-      document.getElementById(view.play ? "go" : "scroll").focus();
-      if (chosen.entry) select({ entry: undefined });
+      document.getElementById(code && !view.diagram ? "source" : view.play ? "go" : "scroll").focus({ preventScroll: true });
+      if (chosen.entry || chosen.value || chosen.runs) select({ entry: undefined, value: undefined, runs: undefined });
       else if (drawn.followed) follow(undefined);
     },
     ...(canPlay(run) && { v: switchView }),
@@ -223,27 +253,30 @@ const start = () => {
     keys[key]();
   };
 
-  const selectRow = (row, event) => select({ row, ...(run.eventOf(event) && { event }) });
-  const fromAddress = (address) => {
-    const given = readAddress(run, address);
-    isDeliberate = false;
-    chosen.entry = given.entry;
+  const selectRow = (row, event, parts) => select({ row, ...(run.eventOf(event) && { event }), ...parts });
+  // Where a page opens unless its address says otherwise. A long run that passes opens where the page has all of it.
+  const open = (mayOpen) => {
+    const whole = run.header.whole_from ?? 0;
+    const step = run.header.verdict === "fail" ? steps.length - 1 : steps.findIndex(({ event }) => event >= whole);
+    if (code?.start) selectRow(code.start.number, steps.findLast(({ event }) => code.rowAt({ number: event })?.turn === code.start.turn)?.event);
+    // A damaged file may lack the events of the last steps.
+    else if (run.eventOf(steps[step]?.event)) choose.step(step, mayOpen);
+    else chooseAgain();
+  };
+  const fromAddress = (address) => as("stay", () => {
+    const { step, event, row, after, message, parts, named, namesOpen, ...given } = readAddress(run, address);
+    Object.assign(chosen, parts);
     Object.assign(playback, given.playback);
     layOut(given.view);
     revealed = undefined;
-    if (code?.rows[given.row]) selectRow(given.row, steps[given.step]?.event ?? given.event);
-    else if (steps[given.step]) choose.step(given.step, !given.namesOpen);
-    else if (run.eventOf(given.event)) choose.event(given.event, given.after === undefined ? undefined : -1, !given.namesOpen, given.after);
-    else if (drawn.followed) follow(drawn.followed);
-    else if (code?.start) selectRow(code.start.number, steps.findLast(({ event }) => code.rowAt({ number: event })?.turn === code.start.turn)?.event);
-    else {
-      // A damaged file may lack the events of the last steps.
-      const step = run.header.verdict === "fail" ? steps.length - 1 : 0;
-      if (run.eventOf(steps[step]?.event)) choose.step(step, !given.namesOpen);
-      else chooseAgain();
-    }
-    isDeliberate = true;
-  };
+    if (code?.rows[row]) return selectRow(row, steps[step]?.event ?? event, parts);
+    if (steps[step]) choose.event(steps[step].event, { ...parts, step, mayOpen: !namesOpen });
+    else if (run.eventOf(event)) choose.event(event, { ...parts, ...(after !== undefined && { step: -1 }), mayOpen: !namesOpen, after, message });
+    else if (view.follow) return follow(view.follow);
+    else open(!namesOpen);
+    const isFound = row === undefined && (steps[step] || run.eventOf(event));
+    if (named && !isFound) showNotice(`This page does not have "${named}", which its address names, so it shows another place.`);
+  });
   const eventUnder = ({ target }) => Number(target.closest("[data-event]")?.dataset.event ?? 0);
   // The pointer only previews an event; a click chooses it.
   let previewed = 0;
@@ -261,9 +294,11 @@ const start = () => {
   scroll.addEventListener("scroll", () => draw());
   scroll.addEventListener("click", (event) => {
     if (event.detail > 1) return showEvents(chosen.event);
-    const call = callAt(run, run.eventOf(eventUnder(event)));
-    choose.event(eventUnder(event) || axis.eventAt(event.clientY - scroll.getBoundingClientRect().top + scroll.scrollTop), undefined, false);
-    if (call && call !== drawn.followed) change({ call: call.invoke.number });
+    const clicked = run.eventOf(eventUnder(event));
+    // The ends of a call and the shapes of a lab's chart stand for a whole life.
+    const thing = clicked && (callAt(run, clicked) || event.target.closest(".of-chart")) && followableAt(run, clicked);
+    choose.event(clicked?.number ?? axis.eventAt(event.clientY - scroll.getBoundingClientRect().top + scroll.scrollTop), { mayOpen: false });
+    if (thing && thing.first.number !== view.follow) as("stay", () => change({ follow: thing.first.number, find: undefined }));
   });
   for (const button of document.querySelectorAll("[data-key]")) {
     button.title = `${button.title} (key ${button.dataset.key})`;
@@ -271,6 +306,7 @@ const start = () => {
   }
   addEventListener("resize", () => {
     player.pause();
+    fitPanes();
     measure();
     chooseAgain();
     draw(true);
@@ -289,21 +325,11 @@ const start = () => {
   });
   // By the time of this event, a resize may have written the previous address again.
   addEventListener("hashchange", ({ newURL }) => fromAddress(newURL));
-  addEventListener("keydown", (event) => {
-    // A field or a panel that has the focus keeps the keys that move or scroll it, and the space bar still presses a button.
-    if (event.target.matches("input, select, [tabindex='0']:not(#scroll, button), #inspector *") && /^(Arrow|Page|Home|End)/.test(event.key)) return;
-    if (event.target.matches("#entry, #turn-time, #turn-server") && event.key !== "Escape") return;
-    if (event.key === " " && event.target.closest("button, select, summary, #stopping")) return;
-    const ofPlayer = view.play && player.keys[event.key];
-    // Many keyboards need AltGr or Option for a bracket.
-    const isShortcut = event.metaKey || ((event.ctrlKey || event.altKey) && !(event.altKey && "[]".includes(event.key)));
-    if (!(ofPlayer || keys[event.key]) || document.querySelector("dialog[open]") || isShortcut) return;
-    event.preventDefault();
-    isDeliberate = !event.repeat;
-    showTip("");
-    if (ofPlayer) ofPlayer();
-    else press(event.key);
-    isDeliberate = true;
+  listenForKeys((key, step) => {
+    if (editor && step) return () => editor.move(step);
+    if (view.play && player.keys[key]) return player.keys[key];
+    return keys[key] && (() => as(/^(Arrow|[np]$)/.test(key) ? "step" : "jump", () => press(key)));
   });
   fromAddress(location.href);
+  if (code && !view.diagram) document.getElementById("source").focus({ preventScroll: true });
 };

@@ -223,7 +223,9 @@ const drawnOf = (run, view = {}) => {
   const calls = callsOf(run, named);
   const ofClient = ({ sent }) => [sent.from, sent.to].some((node) => calls.nodes.has(node) && !activeClientsOf(run).has(node));
   const between = messagesOf(run, calls.nodes);
-  const { messages, heartbeats } = view.heartbeats ? { messages: between, heartbeats: [] } : sorted(run, named, between, ofClient);
+  const followed = followedOf(run, view);
+  const wanted = new Set([...named, ...[...followed?.events ?? []].map(({ number }) => number)]);
+  const { messages, heartbeats } = view.heartbeats ? { messages: between, heartbeats: [] } : sorted(run, wanted, between, ofClient);
   const { marks, bars, notes, cuts } = changesOf(run, view);
   const all = marks.concat(calls.marks, narratedMarks(run, (event) => serverOf(event, run.columns) ?? calls.nodes.get(event.node)));
   return {
@@ -232,6 +234,7 @@ const drawnOf = (run, view = {}) => {
     cuts: cuts.filter((cut) => cut.to?.at !== cut.from.at),
     messages,
     notes,
+    followed,
     beats: counted(run, heartbeats, all, messages, cuts),
     clients: calls.clients,
     sharing: calls.sharing,
@@ -277,6 +280,6 @@ const counted = (run, heartbeats, marks, messages, cuts) => {
     const labels = lost === 0 ? [`${all} hidden`, `${count} hidden`]
       : [`${all} hidden, ${lost} ${to} lost`, `${count} hidden, ${lost} ${to} lost`, `${count} hidden, \u00d7 ${to}`];
     // In a narrow column, the inspector has to say the rest.
-    return { ...group, labels, shortLabels: lost === 0 ? [`${count} hid.`] : [`${lost} of ${count} lost`, `${lost} lost`] };
+    return { ...group, labels, shortLabels: lost === 0 ? [] : [`${lost} of ${count} lost`, `${lost} lost`] };
   });
 };

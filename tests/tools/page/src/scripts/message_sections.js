@@ -4,6 +4,9 @@
 /** The most links that the inspector has to the messages that the diagram only counts. */
 const FOLDED_LINKS_MAX = 12;
 
+/** The numbers of labrpc's stages mean nothing without its README. */
+const STAGE = /^stage \d+[:,] /gm;
+
 /**
  * The fields of a message. Raft's have the names of the handouts.
  * @type {(sent: RunEvent) => string[][]}
@@ -59,31 +62,8 @@ const stagesSection = (subject) => {
   if (events.length === 0) return [];
   const [{ kind, leg, call, conclusion }] = events;
   const isWhole = kind === "send" && leg === "request";
-  const lines = events.map((/** @type {RunEvent} */ event) => ({ event, text: event.life.join("\n") })).filter((/** @type {{ text: string }} */ { text }) => text);
+  const lines = events.map((/** @type {RunEvent} */ event) => ({ event, text: event.life.join("\n").replace(STAGE, "") })).filter((/** @type {{ text: string }} */ { text }) => text);
   return [html("h3", "", `Call ${call}`), eventList(subject, lines), html("p", "", isWhole ? conclusion : "This page omits the beginning of the call.")];
-};
-
-/**
- * The selected event's operation, or else the one that the diagram follows.
- * @type {Section}
- */
-const operationSection = (subject) => {
-  const { run, event, drawn, link } = subject;
-  const operation = drawn.followed ?? operationAt(run, event);
-  if (!operation) return [];
-  const { invoke, result, lab, isNotable } = operation;
-  const notes = [lab.topic, isNotable && labOf(run).notableCalls?.words].filter(Boolean);
-  /** @type {{ event: RunEvent, text: string, count?: number, isOfLab?: boolean }[]} */
-  const itinerary = itineraryOf(run, operation);
-  const lines = itinerary.map(({ event: other, text, count = 1, isOfLab }) => (
-    { event: other, text: count > 1 ? `${text} (${count}\u00a0times)` : text, isStrong: isOfLab }
-  ));
-  const entry = result?.entry !== undefined && link({ event: result.number, entry: result.entry }, `entry ${result.entry}`);
-  return [
-    html("h3", "", [operationName(run, invoke), ...notes].join(", ")),
-    eventList(subject, lines),
-    result?.answered_by !== undefined && htmlWith("p", "", `Answered by ${nameOf(run, result.answered_by)}`, entry && ", as ", entry, "."),
-  ];
 };
 
 /**

@@ -1,7 +1,7 @@
 // The whole run in true time: its leaders, grey where a server is cut off, and a frame around what is in view. A lab's
 // chart may take the place of the leaders.
 
-const overviewOf = (run, drawn, axis, colour, scroll) => {
+const overviewOf = (run, drawn, axis, colour, choose) => {
   const nav = document.getElementById("overview");
   const target = nav.firstElementChild;
   const end = Math.max(1, run.events.at(-1)?.at ?? 1);
@@ -10,7 +10,7 @@ const overviewOf = (run, drawn, axis, colour, scroll) => {
   const seek = (event) => {
     const at = ((event.clientY - nav.getBoundingClientRect().top) / nav.clientHeight) * end;
     const place = run.events.findIndex((other) => other.at >= at);
-    if (run.events.length > 0) scroll(axis.heightOf(run.events.at(place)));
+    if (run.events.length > 0) choose(run.events.at(place), event.type === "pointermove");
   };
   nav.onpointerdown = (event) => {
     nav.setPointerCapture(event.pointerId);

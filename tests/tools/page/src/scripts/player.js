@@ -8,6 +8,10 @@
  * @property {number} step The index of a line of the story, or -1.
  * @property {number} [after] The share of the way to the next event.
  * @property {number} [entry] A log index. It stays selected while the event changes.
+ * @property {string} [group] The group whose log has that entry.
+ * @property {number} [message] The sending of a message that was clicked in the player, which stays where it is.
+ * @property {string} [value] The `id` of the value that is followed.
+ * @property {string} [runs] The file and the line whose executions are listed, as in `0.12`.
  * @property {number} [row] A row of the code. The event is then the one at which the diagram stands.
  * @property {number} [rowNode] The node that runs that row.
  * @property {boolean} [isOfOtherTurn] True if the event only marks the row's place in the run.
@@ -49,10 +53,10 @@ const playerOf = (run, playback, page) => {
     request = undefined;
   };
 
-  /** @type {(wanted: number) => void} */
-  const stopAt = (wanted) => {
+  /** @type {(wanted: number, message?: number) => void} */
+  const stopAt = (wanted, message) => {
     const { place, after } = scene.pace.momentAt(Math.max(0, Math.min(scene.pace.end, wanted)));
-    page.choose({ event: run.events[place].number, step: -1, after: Math.floor(after * 1e4) / 1e4 });
+    page.choose({ event: run.events[place].number, step: -1, after: Math.floor(after * 1e4) / 1e4, message });
   };
 
   const pause = () => {
@@ -106,6 +110,13 @@ const playerOf = (run, playback, page) => {
   stopping.addEventListener("change", () => set({ nonstop: !stopping.checked }));
   elementOf("go").addEventListener("click", toggle);
   elementOf("rewind").addEventListener("click", () => stopAt(0));
+  // In a long run, one pixel of the slider is many seconds.
+  elementOf("nudge-back").addEventListener("click", () => stopAt(position - NUDGE_MS));
+  elementOf("nudge-ahead").addEventListener("click", () => stopAt(position + NUDGE_MS));
+  slider.addEventListener("wheel", (turn) => {
+    turn.preventDefault();
+    stopAt(position + turn.deltaY + turn.deltaX);
+  }, { passive: false });
   slider.addEventListener("input", () => {
     cancel();
     position = (slider.valueAsNumber / Number(slider.max)) * scene.pace.end;
@@ -115,7 +126,7 @@ const playerOf = (run, playback, page) => {
   slider.addEventListener("change", () => stopAt(position));
   elementOf("stage").addEventListener("click", ({ target }) => {
     const sent = /** @type {Element} */ (target).closest("[data-sent]")?.getAttribute("data-sent");
-    if (sent) page.choose({ event: Number(sent), step: -1 });
+    if (sent) stopAt(position, Number(sent));
   });
   reducedMotion.addEventListener("change", () => scene && draw());
 

@@ -1,8 +1,6 @@
 // @ts-check
 // What the player shows at a position. All that takes a pass over the run is done once, before the first frame.
 
-const elementOf = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
-
 /**
  * @param {PageRun} run
  * @param {(term: number) => string} colour

@@ -36,14 +36,6 @@ const keptIn = (layer, make) => {
   };
 };
 
-/**
- * Sets a text only if it differs, which saves a layout and keeps a screen reader from repeating it.
- * @type {(element: Element, text: string) => void}
- */
-const setText = (element, text) => {
-  if (element.textContent !== text) element.textContent = text;
-};
-
 /** @type {(from: Point, to: Point) => string} */
 const pathBetween = (from, to) => `M${from.x} ${from.y}L${to.x} ${to.y}`;
 

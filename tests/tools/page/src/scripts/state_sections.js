@@ -20,7 +20,8 @@ const unsavedWords = (run, { term, vote, disk, isPartial }) => {
 };
 
 /** @type {Section} */
-const entrySection = ({ run, chosen: { entry: index }, event, state, groups, link }) => {
+const entrySection = ({ run, chosen: { entry: index, group: name }, event, state, groups: shown, link }) => {
+  const groups = name ? serverGroupsOf(run).filter((group) => group.name === name) : shown;
   if (index === undefined || groups.length === 0) return [];
   const [, end] = sectionAround(run, run.placeOf(event.number));
   /** @type {(log: Log) => (Node | string)[]} */
@@ -45,16 +46,17 @@ const entrySection = ({ run, chosen: { entry: index }, event, state, groups, lin
     control("entry-after", index + 1, "\u203a", "The next entry"),
     control("entry-close", undefined, "\u00d7", "Close (key Escape)"),
   ];
-  return [htmlWith("header", "", html("h2", "", `Entry ${index}`), ...controls), rows.length > 0 ? pairList(rows) : html("p", "", "No log is known at this moment.")];
+  return [htmlWith("header", "", html("h2", "", `Entry ${index}${name ? ` of ${name}` : ""}`), ...controls), rows.length > 0 ? pairList(rows) : html("p", "", "No log is known at this moment.")];
 };
 
 /**
  * The state of the selected event's server.
  * @type {Section}
  */
-const stateSection = ({ run, event, state }) => {
+const stateSection = ({ run, event, state, stateAfter }) => {
   const node = serverOf(event, run.columns);
-  const life = node === undefined ? null : state.lives[node];
+  const end = run.eventOf(event.section_end);
+  const life = node === undefined ? null : (end ? stateAfter(end.number) : state).lives[node];
   if (!life) return [];
   const { role, term, vote, base, commit, applied, saved, disk, progress } = life;
   const known = [
@@ -66,5 +68,5 @@ const stateSection = ({ run, event, state }) => {
     ...progress.map(([peer, next, matched]) => [`for S${peer}`, `match ${matched}, next ${next}`]),
   ];
   const pairs = [["role", `${role} in term ${term}, ${voteWords(vote)}`], ...(life.isPartial ? [["log and disk", "not recorded here"]] : known)];
-  return [html("h3", "", `${nameOf(run, node)} afterwards`), pairList(pairs)];
+  return [html("h3", "", `${nameOf(run, node)} ${end ? "at the end of this critical section" : "afterwards"}`), pairList(pairs)];
 };

@@ -34,8 +34,8 @@ const statesOf = (run, drawn, stateAt, colour) => {
       cell.classList.toggle("border", server > 0 && group?.first !== groupOf(run, server - 1)?.first);
       const pairs = published[server].map(([name, value]) => Object.assign(html("div", "values", `${name} ${value}`), { title: `${name} ${value}` }));
       if (!life) {
-        const role = labOf(run).role?.(server) ?? (group ? "" : "a client");
-        cell.append(` ${group && down[server] ? "down" : role}`, ...pairs);
+        const role = labOf(run).role?.(server) ?? (group ? "" : "client");
+        cell.append(room < 120 ? html("div", "values", group && down[server] ? "down" : role) : ` ${group && down[server] ? "down" : role}`, ...pairs);
         return cell;
       }
       const verb = { leader: "leads", candidate: "candidate", follower: "follows" }[life.role];
@@ -75,7 +75,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
     const cells = lives.map((_, server) => serverCell(server, geometry.widthOf(server)));
     const clients = drawn.clients.map((client) => {
       const cell = html("div");
-      cell.append(html("b", "", `C${client}`), " a client");
+      cell.append(htmlWith("b", "", run.header.groups && html("small"), `C${client}`), html("div", "values", "client"));
       return cell;
     });
     if (drawn.sharing.length > 0) clients.push(htmlWith("div", "", html("b", "", "clients"), html("div", "values", drawn.sharing.map((client) => `C${client}`).join(" "))));

@@ -1,4 +1,4 @@
-// The left side: what happened, in steps.
+// The top of the page and its left side: what happened, in steps.
 
 // Selects an element, copies its text, and says so on the button.
 const copyText = async (element, text, button) => {
@@ -14,26 +14,25 @@ const copyText = async (element, text, button) => {
 const storyOf = (run, choose, code) => {
   const { header } = run;
   const { story } = header;
-  const put = (id, text) => {
-    document.getElementById(id).textContent = text;
-  };
+  const put = (id, text) => document.getElementById(id).replaceChildren(...prose(text).filter(Boolean));
   document.body.classList.toggle("failed", header.verdict === "fail");
   document.body.classList.toggle("history", run.columns === 0);
   document.body.classList.toggle("no-raft", header.groups?.every((group) => !group.is_raft) ?? false);
   document.body.classList.toggle("grouped", run.hasNamedGroups);
   document.title = header.seed ? `${header.test} seed ${header.seed}` : header.test;
   put("verdict", { fail: "FAILED", pass: "PASSED" }[header.verdict] ?? "UNKNOWN");
-  put("run-name", [header.test, header.seed && `seed\u00a0${header.seed}`, header.clock ? "" : `${momentOf(run, header.end_us, 1)}\u00a0s`].filter(Boolean).join(", "));
+  document.getElementById("run-name").textContent = [header.test, header.seed && `seed\u00a0${header.seed}`].filter(Boolean).join(", ");
   put("headline", story.headline);
   document.getElementById("headline").classList.toggle("long", story.headline.length > 60);
-  put("figures", [header.rpcs !== undefined && `${header.rpcs} ${header.rpcs === 1 ? "RPC" : "RPCs"}`, header.scheduler && `scheduler: ${header.scheduler}`].filter(Boolean).join(", "));
-  const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `Before ${momentOf(run, header.whole_from_us)} s, this long run shows only ${document.body.classList.contains("no-raft") ? "the lab's own events" : "elections"} and faults${run.hasNamedGroups ? " inside the groups" : ""}`, header.ends_at && `the file is unreadable starting at ${header.ends_at}`, code?.omission?.sentence];
-  put("banner", missing.filter(Boolean).join("; "));
+  const lacksViews = serverGroupsOf(run).some(({ is_raft }) => is_raft) && run.events.length > 0 && !run.events.some(({ kind }) => kind === "boot" || kind === "state");
+  document.getElementById("banner").classList.toggle("error", Boolean(header.error || header.ends_at));
+  const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `Before ${momentOf(run, header.whole_from_us)} s, this long run shows only ${document.body.classList.contains("no-raft") ? "the lab's own events" : "elections"} and faults${run.hasNamedGroups ? " inside the groups" : ""}`, header.ends_at && `The file is unreadable starting at ${header.ends_at}`, lacksViews && "No server has published a view, so the page has no roles and no logs", code?.omission?.sentence];
+  put("banner", missing.filter(Boolean).map((sentence) => sentence.replace(/\.?$/, ".")).join(" "));
   // A line does not end within an option.
-  document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/ (?=--)/).flatMap((part) => [html("span", "", part), " "]));
-  // The states are on the right already, and two facts say what the first line does.
+  document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/ (?=--)/).flatMap((part) => [Object.assign(html("span"), { textContent: part }), " "]));
+  // The states are above the diagram already, and with facts, the headline says what the first line does.
   const states = run.events.findLast((event) => event.kind === "violation")?.finding?.servers ?? [];
-  const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line) && !(story.hint && line.startsWith("guess: ")));
+  const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line) && !story.headline.includes(line) && !(story.hint && line.startsWith("guess: ")));
   put("details", story.lock_orders ? "" : [...details, ...story.beside ?? []].join("\n"));
   document.getElementById("open-report").hidden = !header.report;
   document.getElementById("open-report").addEventListener("click", () => document.getElementById("report").showModal());
@@ -42,7 +41,7 @@ const storyOf = (run, choose, code) => {
   // A test that has waited in vain marks no line, and an earlier warning may be all that names the mistake.
   document.getElementById("causes").replaceChildren(...(header.possible_causes ?? []).map((cause) => {
     const button = html("button");
-    button.append(html("b", "", "Possible cause: "), cause);
+    button.append(html("b", "", "Possible cause: "), ...prose(cause));
     const warning = run.events.find((event) => event.kind === "warning" && cause.includes(`[${event.code}]`));
     if (warning) button.addEventListener("click", () => choose.event(warning.number));
     return button;
@@ -51,25 +50,19 @@ const storyOf = (run, choose, code) => {
     const rule = document.getElementById("rule");
     rule.hidden = false;
     rule.children[0].textContent = `${header.rule ?? header.kind}:`;
-    rule.children[1].textContent = story.rule;
+    rule.children[1].append(...prose(story.rule));
   }
-  const facts = (story.facts ?? []).map((fact) => {
-    const button = html("button", "", fact.text);
-    button.addEventListener("click", () => choose.event(fact.event));
-    return button;
-  });
-  if (facts.length === 2) facts.splice(1, 0, html("b", "", story.relation === "same" ? "=" : "\u2260"));
-  document.getElementById("facts").replaceChildren(...(story.lock_orders?.length > 1 ? [locksOf(story.lock_orders)] : facts));
+  if (story.lock_orders?.length > 1) document.getElementById("facts").append(locksOf(story.lock_orders));
   if (story.neighbour) {
     const button = document.getElementById("neighbour");
     button.hidden = false;
-    button.lastChild.textContent = story.neighbour.text;
+    button.lastChild.append(...prose(story.neighbour.text));
     button.addEventListener("click", () => choose.event(story.neighbour.event));
   }
   const buttons = story.steps.map((step, at) => {
     const button = html("button");
-    const words = html("span", "", step.text);
-    if (step.place && step.place !== story.steps[at - 1]?.place) words.append(html("code", "", step.place));
+    const words = html("span", "", step.text === story.headline ? "The test fails here" : step.text);
+    if (step.place && step.place !== story.steps[at - 1]?.place) words.append(html("code", "place", step.place));
     button.append(html("b", "", `${at + 1}`), words);
     button.addEventListener("click", () => choose.step(at));
     return button;
@@ -79,14 +72,12 @@ const storyOf = (run, choose, code) => {
     item.append(button);
     return item;
   }));
-  document.querySelector(".buttons").hidden = buttons.length < 2;
   document.body.classList.toggle("ordered", run.events.some((event) => event.kind === "order" && event.calls));
-  document.getElementById("back").addEventListener("click", () => choose.next(-1));
-  document.getElementById("next").addEventListener("click", () => choose.next(1));
+  document.getElementById("open-help").addEventListener("click", () => document.getElementById("help").showModal());
   document.getElementById("copy").addEventListener("click", ({ target }) => copyText(document.getElementById("again"), header.rerun, target));
   document.getElementById("legend-paused").hidden = !run.events.some((event) => event.kind === "pause");
-  // The page of a failure opens at its headline.
-  let shown = header.verdict === "pass" ? -1 : undefined;
+  // A possible cause stays in view when the page opens.
+  let shown = header.possible_causes?.length > 0 ? undefined : -1;
   return (chosen) => {
     buttons.forEach((button, at) => {
       button.classList.toggle("now", at === chosen.step);

@@ -96,7 +96,7 @@ impl Observer {
         self.ledger.displace_contents(&sites[target], visit.point.order);
         writes[target].parts = parts;
         self.add_with_collections(writes);
-        sites.into_iter().zip(formers).map(|(site, former)| (site, Value { former, ..Value::default() })).collect()
+        with_values(sites, formers, true)
     }
 
     pub(super) fn end_change(
@@ -125,7 +125,8 @@ impl Observer {
         };
 
         // The code may have reached other probes, which know the write more exactly.
-        if may_differ && !self.ledger.is_written_after(&sites[target], before.point.order) {
+        let is_written = may_differ && !self.ledger.is_written_after(&sites[target], before.point.order);
+        if is_written {
             let mut writes = Vec::new();
             for (position, (site, (_, candidate))) in sites.iter().zip(&before.places).enumerate() {
                 let mut write = visit.write(position, site);
@@ -143,7 +144,7 @@ impl Observer {
             }
             self.add_with_collections(writes);
         }
-        sites.into_iter().zip(formers).map(|(site, former)| (site, Value { former, ..Value::default() })).collect()
+        with_values(sites, formers, is_written)
     }
 
     /// Adds the last of the `writes`, and those of its collections. An array would cover the writes of its other elements.
@@ -161,6 +162,11 @@ impl Observer {
         before.places.truncate(same.count());
         Some(before)
     }
+}
+
+fn with_values(sites: Vec<Site>, formers: Vec<Former>, is_written: bool) -> Vec<(Site, Value)> {
+    let values = formers.into_iter().map(|former| Value { former, is_written, ..Value::default() });
+    sites.into_iter().zip(values).collect()
 }
 
 /// Returns true if the change is a call of a student's own method, which has probes of its own.

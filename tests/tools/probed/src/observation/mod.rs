@@ -111,7 +111,7 @@ impl Observer {
             _ => Vec::new(),
         };
         let kept = observed.into_iter().filter(|_| visit.is_kept);
-        kept.map(|(site, value)| Value { text: site.text.shown(), ..value }).collect()
+        kept.map(|(site, value)| Value { text: site.text.shown(), field: site.field_name(), ..value }).collect()
     }
 
     fn read(&mut self, visit: Visit, places: &'static [Place], values: Values<'_>) -> Vec<(Site, Value)> {
@@ -171,7 +171,7 @@ impl Observer {
             self.ledger.add_by_name(&write);
             self.field_log.add_literal(&write);
         }
-        sites.into_iter().map(|site| (site, Value::default())).collect()
+        sites.into_iter().map(|site| (site, Value { is_written: true, ..Value::default() })).collect()
     }
 
     fn candidates(&self, visit: Visit, places: &[Place], sites: &[Site]) -> Vec<Option<Candidate>> {

@@ -137,12 +137,18 @@ fn page_without_code(
     }
     let mut html = Vec::new();
     write_run_page(report, record, &mut html).map_err(|error| format!("cannot write the page: {error}"))?;
+    let steps = report.story.iter().flat_map(|story| &story.steps).map(|step| step.event);
+    let warnings = record.events.iter().filter(|event| event.kind == "warning").map(|event| event.number);
+    let cited = BTreeSet::from_iter(steps.chain(warnings));
+    let moments = turns.moments();
     Ok(request::Page {
+        cited: moments.iter().filter(|moment| cited.contains(&moment.event)).map(|moment| moment.turn).collect(),
         html: String::from_utf8_lossy(&html).into_owned(),
         path: file.path().to_owned(),
         is_opened,
-        moments: turns.moments(),
+        moments,
         handovers: turns.handovers(),
+        shares: turns.shares(),
     })
 }
 

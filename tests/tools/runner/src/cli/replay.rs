@@ -63,10 +63,10 @@ pub(super) struct Why {
     /// In a listing of your code, also show what would be folded
     #[arg(short, long)]
     verbose: bool,
-    /// With --lines or --at, write the run page with the code that ran to this file. Use - for standard output
+    /// With --lines or --at, write the run page with a debugger to this file, or to standard output for -. The page contains your source files
     #[arg(long, value_name = "FILE", conflicts_with_all = ["line", "entry", "field"])]
     html: Option<PathBuf>,
-    /// With --lines or --at, open the run page with the code that ran. It is saved in target/lab unless you pass --html
+    /// With --lines or --at, open the run page with a debugger. The page contains your source files, and is saved in target/lab unless you pass --html
     #[arg(long, conflicts_with_all = ["line", "entry", "field"])]
     open: bool,
     /// The number of the RPC to explain, as `replay --log calls` lists it

@@ -51,6 +51,9 @@ struct RunHeader {
     /// The source excerpts for the finding and for the steps that led to it. Only an HTML page has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     excerpts: Vec<Excerpt>,
+    /// The report's words for the marked place. Only an HTML page has them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mark_label: Option<String>,
     /// The verbose report of a failed run. Only an HTML page has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     report: Option<String>,
@@ -75,6 +78,7 @@ pub fn write_run_page(report: &Report, record: &Record, to: &mut dyn Write) -> i
     let of_steps = report.story.iter().flat_map(|story| &story.steps).filter_map(|step| step.place.as_ref());
     if let Some(mark) = report.own_mark() {
         header.finding.place.clone_from(&mark.place);
+        header.mark_label = mark.place.is_some().then(|| mark.label.clone());
     }
     header.report = report_for_page(report);
     let case = report.run.job.case;
@@ -171,6 +175,7 @@ fn header(report: &Report, record: &Record) -> RunHeader {
         what_if: WhatIf::of(report),
         excerpts: Vec::new(),
         report: None,
+        mark_label: None,
         code_command: None,
     }
 }

@@ -9,7 +9,7 @@ use labsim::record::{Event, Record};
 use plumbing::place::Place;
 use raft_interface::{Index, PeerProgress, ServerId, Term};
 
-use super::decode::{Body, Message, TypedEvent, What, logged, node_of, server_id};
+use super::decode::{Action, Body, Message, TypedEvent, What, logged, node_of, server_id};
 pub(crate) use grading::events::value_formatting::{joined, names, role_name};
 
 /// Describes an event in words, without its time, node and thread.
@@ -66,7 +66,26 @@ pub fn words(record: &Record, event: &Event) -> String {
         What::Deadline(Some(due)) => format!("its election timer expires at {}", exactly(due)),
         What::Timer { waited } => format!("a timer expires after {} ms", waited.as_millis()),
         What::ThreadEnd => "ends".to_owned(),
+        What::Flow(action) if event.field("narration").is_none() => match TypedEvent::decode(event).received_index() {
+            Some(index) => format!("its service receives entry {index}"),
+            None => action_words(action).to_owned(),
+        },
         _ => logged::words(event),
+    }
+}
+
+fn action_words(action: Action) -> &'static str {
+    match action {
+        Action::Lock => "begins a critical section",
+        Action::Put => "sends a message on a channel",
+        Action::Take => "receives a message from a channel",
+        Action::Encode => "encodes a value",
+        Action::Decode => "decodes a value",
+        Action::Load => "reads its disk",
+        Action::Request => "makes a request",
+        Action::Spawn => "spawns a thread",
+        Action::Publish => "publishes its view",
+        Action::Other => "runs",
     }
 }
 

@@ -64,6 +64,7 @@ pub use self::links::completion::add_faults;
 pub(crate) use self::links::completion::{LinkChange, link_changes};
 pub use self::log_filter::{LogFilter, find_node};
 pub use self::ndjson::{Header, VERSION, write_ndjson};
+pub(crate) use self::reactions::Share;
 pub use self::read::{Recorded, read_ndjson, read_ndjson_header};
 pub(crate) use self::server_groups::GroupRecord;
 pub use self::server_groups::{find_server, topology};

@@ -108,6 +108,11 @@ impl<'a> Trace<'a> {
         self.reactions.get_or_init(|| Reactions::of(self))
     }
 
+    /// Returns the shares of all reactions, in the order in which they begin.
+    pub(crate) fn shares(&'a self) -> &'a [Share] {
+        &self.reactions().shares
+    }
+
     pub(crate) fn share_of(&'a self, event: Event<'_>) -> Option<&'a Share> {
         self.reactions().share_of(event)
     }

@@ -10,6 +10,8 @@
 //! | `send` | `label` | A summary of the Raft message |
 //! | A change in which servers can reach a majority | `isolated` | The group's live servers that cannot reach one |
 //! | The events of an RPC | `life`, `conclusion`, `decision` | See `rpcs/stages.rs` |
+//!
+//! `page_links.rs` adds further fields.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -18,6 +20,7 @@ use std::time::Duration;
 use labsim::record::{Field, Record, Value};
 use raft_interface::{Index, RoleName, ServerId};
 
+use super::page_links;
 use crate::events::What::{
     Append, Commit, Crash, Link, Members, Pause, Restart, Resume, Role, Snapshot, Term, Truncate, Values, Vote, Warning,
 };
@@ -40,7 +43,9 @@ pub fn labelled(record: &Record, servers: usize) -> Record {
     let mut copy = record.clone();
     let whole = Trace::new(record);
     for group in GroupRecord::all(record, servers) {
-        add_fields(&mut copy, labels(&group, group.own_trace().as_ref().unwrap_or(&whole)));
+        let own = group.own_trace();
+        let trace = own.as_ref().unwrap_or(&whole);
+        add_fields(&mut copy, [labels(&group, trace), page_links::of(trace)].concat());
     }
     add_fields(&mut copy, rpcs::fields_for_page(&whole));
     copy
@@ -147,7 +152,7 @@ impl Mark<'_> {
                 vec![format!("leads term {term}"), format!("leads {term}"), owned("leads")]
             }
             (RoleName::Candidate, _) if has_role || has_term => {
-                vec![format!("candidate in term {term}"), owned("candidate"), owned("cand.")]
+                vec![format!("candidate in term {term}"), owned("candidate")]
             }
             (_, Some(Some(candidate))) => {
                 let both = has_role.then(|| format!("steps down, votes for {candidate}"));
@@ -177,10 +182,10 @@ impl Mark<'_> {
                 let new = span(&(*from..appended_to.take()?));
                 Some(vec![format!("{} {new}", if self.role == RoleName::Leader { "receives" } else { "stores" }), new])
             }
-            Snapshot(base) => Some(vec![format!("snapshot up to {}", base.index), owned("snap.")]),
+            Snapshot(base) => Some(vec![format!("snapshot up to {}", base.index), owned("snapshot")]),
             Members { text, .. } => Some(vec![format!("must use {text}"), (*text).to_owned()]),
             Values { changes, .. } => Some(vec![(*changes).to_owned()]),
-            Commit { index, .. } => Some(vec![format!("commits {index}"), format!("c. {index}")]),
+            Commit { index, .. } => Some(vec![format!("commits {index}")]),
             _ => None,
         };
         self.changes.iter().filter_map(forms).collect()

@@ -16,6 +16,7 @@ pub(crate) mod fault_summary;
 pub(crate) mod highlights;
 pub(crate) mod needed_faults;
 mod needed_stalls;
+mod page_links;
 pub(crate) mod restarts;
 pub(crate) mod run_divergence;
 pub(crate) mod server_table;

@@ -108,7 +108,7 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
     let mut lines = run.lines(&faults[first..]);
     let earliest = faults[..first].iter().min_by_key(|fault| fault.event.number);
     if let Some(earliest) = earliest.filter(|_| is_shrunk && !has_clues) {
-        let text = format!("{first} more faults or snapshots start here (see the run page)");
+        let text = format!("{first} more faults or snapshots start here");
         lines.push(Step { place: None, ..step(earliest.event, text) });
     }
     lines.extend(run.stall_lines(steps, is_shrunk));
@@ -207,7 +207,7 @@ impl<'a> Faults<'a> {
         let is_new = |event: Event<'_>| selection.shown.contains(&event.number) && !self.told.contains(&event.number);
         let mut lines = self.lines(&self.described(is_new));
         if let Some(earliest) = selection.omitted.iter().min_by_key(|start| start.number) {
-            let text = format!("{} more stalls or pauses start here (see the run page)", selection.omitted.len());
+            let text = format!("{} more stalls or pauses start here", selection.omitted.len());
             lines.push(Step { place: None, ..step(earliest, text) });
         }
         lines

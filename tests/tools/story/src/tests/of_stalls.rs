@@ -52,6 +52,6 @@ fn a_run_that_is_not_shrunk_shows_only_the_pauses_that_delay_its_story() {
 #[test]
 fn the_pauses_that_do_not_fit_are_counted() {
     let lines = lines(true, |written| (0..6).for_each(|_| suffers(written, 0, ["pause", "resume"])));
-    assert_eq!(lines[0], "2 more stalls or pauses start here (see the run page)");
+    assert_eq!(lines[0], "2 more stalls or pauses start here");
     assert_eq!(lines.len(), 9);
 }

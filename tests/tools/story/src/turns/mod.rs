@@ -11,7 +11,7 @@ mod inputs;
 use labsim::record::Record;
 use plumbing::listing_request::{Moment, Turn};
 
-use crate::events::{Event, Trace};
+use crate::events::{Event, Share, Trace};
 
 /// The turns of a recorded run.
 pub struct Turns<'a> {
@@ -35,6 +35,12 @@ impl<'a> Turns<'a> {
     pub fn handovers(&'a self) -> Vec<(u64, Moment)> {
         let arrivals = self.trace.events.iter().filter(|event| event.arrived_request().is_some());
         arrivals.filter_map(|arrival| Some((arrival.number, self.moment(self.trace.handover_of(arrival)?)?))).collect()
+    }
+
+    /// Returns the beginning of each thread's share of each reaction, with the number of that reaction's input.
+    pub fn shares(&'a self) -> Vec<(Moment, u64)> {
+        let beginning = |share: &Share| Some((self.moment(self.trace.event(share.events.start)?)?, share.input));
+        self.trace.shares().iter().filter_map(beginning).collect()
     }
 
     fn moment(&self, event: Event<'_>) -> Option<Moment> {

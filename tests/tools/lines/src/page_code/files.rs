@@ -1,0 +1,34 @@
+//! Describes the student's source files for the page.
+
+use serde_json::{Value, json};
+
+use super::colors;
+use crate::probe::Kind;
+use crate::source::{Source, Sources};
+
+/// `reached` has the number of hits of each probe in the whole run.
+pub(super) fn pack(sources: &Sources, reached: &[Vec<u64>]) -> Vec<Value> {
+    let pack = |(file, hits): (&Source, &Vec<u64>)| {
+        json!({
+            "name": sources.short_name(file),
+            "path": file.path,
+            "text": file.text,
+            "colors": colors::of(&file.text),
+            "counts": counts(file, hits),
+        })
+    };
+    sources.0.iter().zip(reached).map(pack).collect()
+}
+
+/// Says for each line how often its first statement has begun, unless it has none with a probe.
+fn counts(file: &Source, hits: &[u64]) -> Vec<Option<u64>> {
+    let mut counts = vec![None; file.text.lines().count()];
+    // An outer statement has an earlier probe than those inside it, so it overwrites their counts.
+    for (index, probe) in file.probes.iter().enumerate().rev() {
+        let Kind::Step { lines, .. } = &probe.kind else { continue };
+        for line in lines {
+            counts[line - 1] = (!file.dropped.contains(&index)).then_some(hits[index]);
+        }
+    }
+    counts
+}
