@@ -4,13 +4,15 @@
 //! report.
 
 use std::fs;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use course_config::progress::STUB_MARKER;
 use plumbing::run_json::Class;
 use starter::Files;
 
-use crate::files::at;
+use crate::class::REPORT;
+use crate::files::{self, at};
 use crate::grade::{Assignment, Grade, points};
 use crate::grader::Build;
 use crate::program::Program;
@@ -96,9 +98,24 @@ fn record_in(output: &[u8]) -> Option<&[u8]> {
     (0..output.len()).rev().map(|start| &output[start..]).find(|text| is_header(text))
 }
 
+/// Replaces the name that [`summary`] has put in the heading of the report in `folder`, if there is a report.
+pub(crate) fn update_name(folder: &Path, grade: &Grade) -> Result<(), String> {
+    let path = folder.join(REPORT);
+    let Ok(report) = fs::read_to_string(&path) else { return Ok(()) };
+    let name = printed_name(grade);
+    match report.lines().next().and_then(|heading| heading.rsplit_once(": ")) {
+        Some((old, _)) if old != name => files::replace(&path, (name + &report[old.len()..]).as_bytes()),
+        _ => Ok(()),
+    }
+}
+
+fn printed_name(grade: &Grade) -> String {
+    grade.submission.name.replace(char::is_control, " ")
+}
+
 /// Formats the score and any problems with the submission.
 pub(crate) fn summary(assignment: &Assignment, grade: &Grade) -> String {
-    let name = grade.submission.name.replace(char::is_control, " ");
+    let name = printed_name(grade);
     let mut text = format!("{name}: {} of {} points\n", points(assignment.tenths(grade)), assignment.of());
     if grade.status.is_unread() {
         text = format!("{name}: not graded\n");

@@ -36,10 +36,10 @@ use self::import::{Import, Platform};
 pub(crate) use self::options::ResultOptions;
 use self::settings::{Settings, Sheet};
 use crate::class::STUDENTS;
-use crate::files;
 use crate::grade::{Assignment, Grade};
 use crate::status::Status;
 use crate::submission::Account;
+use crate::{files, student_report};
 
 const NEEDS_SHEET: &str =
     "The import file is for an assignment whose maximum score is unknown. To update it, pass --sheet.";
@@ -55,6 +55,9 @@ impl ResultOptions {
         table.extend(deadline_note(&settings, grades));
         table.extend(imports.iter().map(|import| format!("\n{}\n", import.notes.join("\n"))));
         table.extend(import_advice.map(|advice| format!("\n{advice}\n")));
+        for grade in named {
+            student_report::update_name(&out.join(STUDENTS).join(&grade.submission.key), grade)?;
+        }
         let (zips, zip_notes) = feedback::pack(out, grades)?;
         table.extend(zip_notes.iter().map(|note| format!("{note}\n")));
         let import_notes = Vec::from_iter(imports.iter().flat_map(|import| import.notes.iter().cloned()));

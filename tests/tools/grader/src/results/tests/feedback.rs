@@ -71,3 +71,22 @@ fn each_report_has_the_name_by_which_its_platform_finds_the_student() {
     );
     assert_eq!(moodle[1].1, b"run.html of zoe_lee-31");
 }
+
+#[test]
+fn a_report_is_headed_with_the_name_in_the_latest_gradebook() {
+    let mut grade = grade("mullerjorg", canvas("11"), [200, 0, 0]);
+    grade.submission.attachment = Some(Attachment { owner: "11".into(), id: 900, name: "lib.rs".into() });
+    let written = write(&[]);
+    let (out, body) = (written.folder.path(), ": 20.0 of 50 points\nnote: mullerjorg: 1\n");
+    let report = "students/mullerjorg/report.txt";
+    starter::write_over(&[(report.into(), format!("mullerjorg{body}").into())].into(), out).unwrap();
+
+    for (name, heading) in [("Müller: Jörg", "Müller: Jörg"), ("Müller,\nJörg", "Müller, Jörg")] {
+        let sheet = out.join("sheet.csv");
+        fs::write(&sheet, format!("Student,ID,Section,Lab (4)\nPoints Possible,,,50\n\"{name}\",11,A,\n")).unwrap();
+        let options = ResultOptions { sheet: Some(sheet), column: Some("4".into()), ..ResultOptions::default() };
+        options.write(out, &assignment(), std::slice::from_ref(&grade)).unwrap();
+        assert_eq!(written.file(report), format!("{heading}{body}"));
+        assert_eq!(entries(&fs::read(out.join("canvas-feedback.zip")).unwrap())[0].1, written.file(report).as_bytes());
+    }
+}
