@@ -3,6 +3,7 @@
 
 use plumbing::run_json::Class;
 
+use super::sortable_table::{self, Cell, Key};
 use super::statistics::{CommonFinding, Distribution, common_findings, failed_tests};
 use super::text::{count, markup, short_line};
 use super::{table, tenths_by_column};
@@ -170,30 +171,31 @@ fn tests(grades: &[Grade]) -> String {
 }
 
 fn all_grades(assignment: &Assignment, grades: &[Grade]) -> String {
-    let headings = table::headings(assignment).into_iter();
-    let headings = String::from_iter(headings.map(|heading| format!("<th class=\"number\">{}</th>", markup(&heading))));
-    let rows = String::from_iter(grades.iter().map(|grade| {
+    let scores = table::headings(assignment);
+    let headings = [("name", ""), ("hand-in", "")]
+        .into_iter()
+        .chain(scores.iter().map(|heading| (heading.as_str(), "number")))
+        .chain([("status", ""), ("worst finding", "")]);
+    let rows = Vec::from_iter(grades.iter().map(|grade| {
         let maxima = assignment.parts.iter().map(|part| part.of).chain([assignment.of()]);
-        let cells = tenths_by_column(assignment, grade).into_iter().zip(maxima).map(|(tenths, of)| {
-            let lost = if tenths.is_some_and(|tenths| tenths < 10 * of) { " lost" } else { "" };
-            format!("<td class=\"number{lost}\">{}</td>", tenths.map_or("-".to_owned(), points))
+        let scores = tenths_by_column(assignment, grade).into_iter().zip(maxima).map(|(tenths, of)| Cell {
+            key: Key::Number(tenths),
+            class: if tenths.is_some_and(|tenths| tenths < 10 * of) { "number lost" } else { "number" },
+            html: tenths.map_or("-".to_owned(), points),
         });
+        let (key, code) = (&grade.submission.key, grade.findings.first().map_or("", |finding| &finding.code));
         let page = grade.has_page.then(|| format!(" <a href=\"{}/run.html\">run</a>", folder(grade)));
-        format!(
-            "<tr><td>{}</td><td class=\"muted\">{}</td>{}<td>{}</td><td>{}{}</td></tr>\n",
-            student(grade),
-            markup(&grade.submission.key),
-            String::from_iter(cells),
-            status(grade),
-            grade.findings.first().map_or(String::new(), |finding| markup(&finding.code)),
-            page.unwrap_or_default(),
-        )
+        let author = [Cell::text(name(grade), student(grade)), Cell { class: "muted", ..Cell::text(key, markup(key)) }];
+        let outcome = [
+            Cell::text(&table::status(grade), status(grade)),
+            Cell::text(code, markup(code) + &page.unwrap_or_default()),
+        ];
+        Vec::from_iter(author.into_iter().chain(scores).chain(outcome))
     }));
     format!(
-        "<p class=\"muted\">Click a name to open that student's report.</p><div \
-         class=\"wide\"><table><thead><tr><th>name</th><th>hand-in</th>{headings}<th>status</th><th>worst \
-         finding</th></tr></thead>\n\
-         <tbody>{rows}</tbody></table></div>"
+        "<p class=\"muted\">Click a name to open that student's report, or a heading to sort by that column.</p><div \
+         class=\"wide\">{}</div>",
+        sortable_table::html(&Vec::from_iter(headings), &rows)
     )
 }
 
@@ -222,9 +224,13 @@ fn status(grade: &Grade) -> String {
     format!("<span class=\"{class}\">{}</span>", table::status(grade))
 }
 
+fn name(grade: &Grade) -> &str {
+    if grade.submission.name.trim().is_empty() { &grade.submission.key } else { &grade.submission.name }
+}
+
 /// Returns the student's name as a link to the report.
 fn student(grade: &Grade) -> String {
-    let name = if grade.submission.name.trim().is_empty() { &grade.submission.key } else { &grade.submission.name };
+    let name = name(grade);
     format!("<a dir=\"auto\" href=\"{}/report.txt\">{}</a>", folder(grade), markup(&short_line(name, NAME_WIDTH_MAX)))
 }
 

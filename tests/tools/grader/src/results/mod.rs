@@ -20,6 +20,7 @@ mod options;
 mod settings;
 mod sheet;
 mod similarity;
+mod sortable_table;
 mod statistics;
 mod table;
 #[cfg(test)]
