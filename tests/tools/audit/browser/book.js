@@ -1,5 +1,5 @@
 // @ts-check
-// Tests the books that `make book` has built: their links, their search, their runs, and that students see no solution.
+// Tests the books that `make book` has built: their links, search, runs and layout, and that students see no solution.
 "use strict";
 const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
@@ -8,6 +8,8 @@ const path = require("node:path");
 const { fileURLToPath, pathToFileURL } = require("node:url");
 /** @type {typeof import("playwright-core")} */
 const { chromium } = require(path.resolve("target/browser/node_modules/playwright-core"));
+const { checkOnPhone } = require("./book_on_phone.js");
+const { checkCodeSearch } = require("./book_search.js");
 
 /** @typedef {import("playwright-core").Page} Page */
 /** @typedef {{ text: string, links: string[], ids: string[] }} Contents */
@@ -55,15 +57,32 @@ const deadLinks = (contents) =>
     return dead.map((link) => `${file}: ${link}`);
   });
 
-/** Returns the statements that only a solution has, by their first letters. A signature is interface, and no secret. */
-const solutionLines = () => {
+/**
+ * Returns the modules that a source page declares but does not link to.
+ * @param {Map<string, Contents>} contents
+ */
+const unlinkedModules = (contents) =>
+  [...contents].filter(([file]) => file.endsWith(".rs.html")).flatMap(([file, { text, links }]) => {
+    const modules = [...text.matchAll(/^(?:#\[path.*\n)?(?:pub\S* )?mod (\w+);$/gm)].filter(([line]) => !line.startsWith("#"));
+    const unlinked = modules.filter(([, name]) => !links.some((link) => new RegExp(`\\b${name}(/mod)?\\.rs\\.html$`).test(link)));
+    return unlinked.map(([, name]) => `${file}: ${name}`);
+  });
+
+/** Returns the Rust files of the solutions, and the other Rust files that students may see. */
+const sourceFiles = () => {
   const files = execFileSync("git", ["ls-files", "*.rs"], { encoding: "utf8" }).trim().split("\n");
   const crates = files.filter((file) => file.endsWith("/skeleton/src/lib.rs")).map((file) => file.split("/skeleton/")[0]);
   const folders = [...crates, "kvraft/replica", "kvraft/versioned"].map((crate) => `${crate}/src/`);
   /** @param {string} file */
   const isSolution = (file) => file.includes("/solutions/") || folders.some((folder) => file.startsWith(folder));
   const others = files.filter((file) => !isSolution(file) && !file.startsWith("tests/tools/audit/"));
-  const lines = files.filter(isSolution).flatMap((file) => read(file).split("\n"));
+  return { solutions: files.filter(isSolution), others };
+};
+
+/** Returns the statements that only a solution has, by their first letters. A signature is interface, and no secret. */
+const solutionLines = () => {
+  const { solutions, others } = sourceFiles();
+  const lines = solutions.flatMap((file) => read(file).split("\n"));
   const code = lines.map((line) => line.split("//")[0].trim()).filter((line) => !/^(pub\b|fn |impl\b|use |#\[)/.test(line));
   const long = code.filter((line) => lettersOf(line).length >= LETTERS_MIN);
   const secrets = new Map(long.map((line) => [lettersOf(line).slice(0, LETTERS_MIN), line]));
@@ -84,6 +103,18 @@ const occurring = (secrets, text) => {
     if (secrets.has(key)) found.push(key);
   }
   return found;
+};
+
+/**
+ * Returns the rows of listings, such as `log.rs:12 | code`, that quote a solution's file of that name, however briefly.
+ * @param {Map<string, Contents>} contents
+ */
+const listedSolutionLines = (contents) => {
+  const { solutions } = sourceFiles();
+  const rows = [...contents.values()].flatMap(({ text }) => [...text.matchAll(/(\w+\.rs):\d+ {2}[ |]*(.+?)(?: +\/\/.*)?$/gm)]);
+  const quotes = rows.filter(([, name, code]) =>
+    solutions.some((file) => path.basename(file) === name && read(file).split("\n").some((line) => line.trim() === code)));
+  return quotes.map(([row]) => row);
 };
 
 /**
@@ -121,10 +152,17 @@ const searchAndOpenRuns = async (page, book) => {
       await page.goto("about:blank");
       const contents = await contentsOf(page, book);
       assert.deepEqual(deadLinks(contents), []);
+      // Some tools for instructors declare modules whose files are generated or renamed.
+      if (edition === "students") assert.deepEqual(unlinkedModules(contents), []);
       const shown = [...contents].flatMap(([file, { text }]) => occurring(secrets, text).map((key) => `${file}: ${secrets.get(key)}`));
       if (edition === "students") assert.deepEqual(shown, [], `the students' edition has lines of a solution:\n${shown.join("\n")}`);
       else assert.ok(shown.length > 50, "the same search finds the solution where it is");
+      assert.equal(listedSolutionLines(contents).length > 0, edition === "instructors", listedSolutionLines(contents).join("\n"));
       await searchAndOpenRuns(page, book);
+      await checkCodeSearch(page, book);
+      // All source pages have the same layout, so one of them stands for the rest.
+      const chapters = [...contents].filter(([, { ids }]) => ids.includes("mdbook-content")).map(([file]) => file);
+      await checkOnPhone(browser, [...chapters, path.join(book, "tests/suites/raft/checks/src/lib.rs.html")]);
       assert.deepEqual(errors, []);
       console.log(`${edition}: ${contents.size} files, with ${shown.length} of ${secrets.size} lines of solutions`);
     }

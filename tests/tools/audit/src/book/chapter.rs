@@ -6,7 +6,7 @@ use std::path::Path;
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 use starter::{Files, is_page, linked_file};
 
-use super::{Edition, PicturedRuns, source_pages};
+use super::{Edition, PicturedRuns, code_sections, source_pages};
 
 pub(super) struct Chapters<'a> {
     edition: &'a Edition,
@@ -19,6 +19,7 @@ pub(super) struct Chapters<'a> {
 
 struct Link {
     is_picture: bool,
+    is_in_link: bool,
     target: String,
     whole: Range<usize>,
     text: Range<usize>,
@@ -31,14 +32,14 @@ impl<'a> Chapters<'a> {
             let text = str::from_utf8(bytes).map_err(|_| format!("{} must be saved as UTF-8", page.display()))?;
             let (mut chapter, mut copied) = (String::new(), 0);
             for link in local_links(text) {
-                let replacement = chapters.follow(page, text, &link)?;
-                // Skip a picture that is nested in a replaced link, because the link's replacement already includes it.
-                if let Some(replacement) = replacement.filter(|_| copied <= link.whole.start) {
+                if let Some(replacement) = chapters.follow(page, text, &link)?.filter(|_| !link.is_in_link) {
                     chapter.extend([&text[copied..link.whole.start], &replacement]);
                     copied = link.whole.end;
                 }
             }
-            chapters.pages.insert(page.clone(), (chapter + &text[copied..]).into_bytes());
+            chapters
+                .pages
+                .insert(page.clone(), code_sections::added_to(page, &(chapter + &text[copied..])).into_bytes());
         }
         Ok(chapters)
     }
@@ -55,17 +56,22 @@ impl<'a> Chapters<'a> {
             Some(_) if is_page(&path) => Ok(None),
             Some(bytes) if link.is_picture || str::from_utf8(bytes).is_err() => {
                 self.attachments.insert(path.clone(), bytes.clone());
-                let Some(run) = self.runs.of_picture(&path) else { return Ok(None) };
+                if !link.is_picture {
+                    return Ok(None);
+                }
+                // A picture links to its own file, which a reader on a small screen can enlarge.
+                let picture = format!("[{}](<{target}>)", &text[link.whole.clone()]);
+                let Some(run) = self.runs.of_picture(&path) else { return Ok(Some(picture)) };
                 self.attachments.insert(path.with_extension("html"), run.page.clone());
                 let address = format!("{}.html#event={}", target.trim_end_matches(".png"), run.view);
-                Ok(Some(format!("{}\n\n**[Open this run](<{address}>)**", &text[link.whole.clone()])))
+                Ok(Some(format!("{picture}\n\n**[Open this run](<{address}>)**")))
             }
-            Some(bytes) => {
-                self.attachments.extend([source_pages::of_file(&path, bytes)]);
+            Some(_) => {
+                source_pages::add_file(&path, files, &mut self.attachments);
                 Ok(Some(format!("[{label}](<{target}.html>)")))
             }
             None if files.keys().any(|file| file.starts_with(&path)) => {
-                self.attachments.extend(source_pages::of_folder(&path, files));
+                source_pages::add_folder(&path, files, &mut self.attachments);
                 Ok(Some(format!("[{label}](<{target}/{}>)", source_pages::LISTING)))
             }
             None => Err(format!("{} links to {target}, which does not exist; fix the link", page.display())),
@@ -86,8 +92,9 @@ fn local_links(page: &str) -> Vec<Link> {
         if let Event::Start(tag @ (Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. })) = &event {
             let is_picture = matches!(tag, Tag::Image { .. });
             let start = whole.start + if is_picture { "![".len() } else { "[".len() };
+            let is_in_link = !open.is_empty();
             open.push(links.len());
-            links.push(Link { is_picture, target: dest_url.to_string(), whole, text: start..start });
+            links.push(Link { is_picture, is_in_link, target: dest_url.to_string(), whole, text: start..start });
         }
     }
     links.retain(|link| !link.target.is_empty() && !link.target.starts_with('#') && !link.target.contains([':', '@']));
@@ -101,7 +108,12 @@ mod tests {
     /// Returns the chapter of `page`, and its attachments.
     fn chapter(page: &str) -> Result<(String, Files), String> {
         let files = [("docs/a.md", page), ("src/b.rs", "Vec<u8>"), ("src/unlinked/c.rs", ""), ("docs/d.png", "")];
-        let files = Files::from(files.map(|(path, text)| (path.into(), text.into())));
+        let named = [
+            ("src/e.rs", "//! See `f.rs`, `docs/a.md`, `gone.rs`.\npub mod g;"),
+            ("src/f.rs", "`e.rs`"),
+            ("src/e/g.rs", ""),
+        ];
+        let files = Files::from_iter(files.into_iter().chain(named).map(|(path, text)| (path.into(), text.into())));
         let (edition, runs) =
             (Edition { name: "", title: "", files, withheld: vec!["secret".into()] }, PicturedRuns::default());
         let Chapters { pages, attachments, .. } = Chapters::of(&edition, &runs)?;
@@ -116,6 +128,24 @@ mod tests {
         assert_eq!(text, format!("[![é](d.png) `b`](<../src/b.rs.html>) *s* {unchanged}"));
         assert_eq!(Vec::from_iter(attachments.keys()), ["docs/d.png", "src/b.rs.html"].map(Path::new));
         assert!(String::from_utf8_lossy(&attachments[Path::new("src/b.rs.html")]).contains("Vec&lt;u8&gt;"));
+    }
+
+    #[test]
+    fn a_source_page_links_to_the_files_that_it_names_and_declares() {
+        let (_, attachments) = chapter("[e](../src/e.rs)").unwrap();
+        assert_eq!(
+            Vec::from_iter(attachments.keys()),
+            ["src/e/g.rs.html", "src/e.rs.html", "src/f.rs.html"].map(Path::new)
+        );
+        let page = String::from_utf8_lossy(&attachments[Path::new("src/e.rs.html")]);
+        let links = Vec::from_iter(page.split("href=\"./../").skip(1).filter_map(|rest| rest.split('"').next()));
+        assert_eq!(links, ["src/f.rs.html", "docs/a.html", "src/e/g.rs.html"]);
+    }
+
+    #[test]
+    fn a_picture_links_to_its_file_unless_it_is_in_a_link() {
+        let (text, _) = chapter("![d](d.png) [![d](d.png)](a.md)").unwrap();
+        assert_eq!(text, "[![d](d.png)](<d.png>) [![d](d.png)](a.md)");
     }
 
     #[test]

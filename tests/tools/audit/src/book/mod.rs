@@ -4,6 +4,7 @@
 //! because it includes the source files that its pages link to and the runs that its pictures show.
 
 mod chapter;
+mod code_sections;
 mod pictured_runs;
 mod source_pages;
 
@@ -23,10 +24,13 @@ create-missing = false
 use-default-preprocessors = false
 
 [output.html]
+additional-css = ['narrow_tables.css']
+additional-js = ['narrow_tables.js']
 no-section-label = true
 smart-punctuation = false
 playground.runnable = false
 print.enable = false
+search.boost-title = 5
 search.use-boolean-and = true
 ";
 
@@ -92,7 +96,12 @@ impl Edition {
         if input.exists() {
             fs::remove_dir_all(&input).map_err(|error| format!("{}: {error}", input.display()))?;
         }
-        write_over(&Files::from([("book.toml".into(), settings.into_bytes())]), &input)?;
+        let setup = [
+            ("book.toml", settings.as_str()),
+            ("narrow_tables.css", include_str!("narrow_tables.css")),
+            ("narrow_tables.js", include_str!("narrow_tables.js")),
+        ];
+        write_over(&Files::from(setup.map(|(name, text)| (name.into(), text.into()))), &input)?;
         write_over(&pages, &input.join("src"))?;
         run_mdbook(&input, &output)?;
         write_over(&attachments, &output)?;
