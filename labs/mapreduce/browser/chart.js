@@ -2,7 +2,8 @@
 // Compares the chart of tasks and files with the events of its run.
 "use strict";
 const assert = require("node:assert/strict");
-const { count, eventsOfKind, goTo, text, texts } = require("../../../tests/tools/page/browser/reader.js");
+const { accountsOf, recordOf } = require("../../../tests/tools/page/browser/following.js");
+const { click, count, eventsOfKind, goTo, text, texts } = require("../../../tests/tools/page/browser/reader.js");
 
 /**
  * @typedef {import("playwright-core").Page} Page
@@ -30,7 +31,7 @@ const aSecondAttemptStandsBesideAPausedOne = async (page, file, address) => {
   const boxOf = (/** @type {string} */ about) => page.locator(`#picture [data-about^="${about}"] rect`).boundingBox();
   const [left, right] = [await boxOf(paused), await boxOf(repeated)];
   assert.ok(left && right && Math.abs(left.x + left.width - right.x) < 3 && right.y < left.y + left.height);
-  assert.match(await text(page, "#states"), /S0 coordinatorW0 worker/);
+  assert.match(await text(page, "#states"), /S0 ?coordinatorW0 ?worker/);
 };
 
 /** @type {Use} */
@@ -89,7 +90,35 @@ const anEmptiedFileIsMarkedAndItsNameStaysText = async (page) => {
   assert.equal(await count(page, "#markup"), 0);
 };
 
+/** @type {Use} */
+const eachTaskAgreesWithTheRecord = async (page, _file, address) => {
+  const record = recordOf("crashes_mr");
+  const accounts = await accountsOf(page, "tasks");
+  const calls = record.filter(({ kind }) => kind === "task");
+  const nameOf = (/** @type {typeof calls[0]} */ { fields }) => (fields.function === "map" ? `The map of ${fields.subject}` : `The reduce of partition ${fields.task}`);
+  assert.deepEqual(accounts.map(({ title }) => title), [...new Set(calls.map(nameOf))]);
+  for (const { title, events } of accounts) {
+    // In this run, a worker is busy with a task from its first call until it asks for another task, or is killed.
+    const expected = calls.filter((call) => nameOf(call) === title).flatMap((call) => {
+      const own = record.filter(({ node, fields }) => (fields.target ?? node) === call.node);
+      const isTurn = (/** @type {typeof call} */ { kind }) => ["send", "task", "crash"].includes(kind);
+      if (own.findLast((event) => event.number < call.number && isTurn(event))?.kind === "task") return [];
+      const later = own.filter(({ number }) => number > call.number);
+      const end = later.find(({ kind }) => kind === "send" || kind === "crash")?.number ?? Infinity;
+      const isListed = (/** @type {typeof call} */ { kind, fields }) => ["file", "crash", "pause", "resume"].includes(kind) || (kind === "task_end" && fields.function === "map");
+      return [call, ...later.filter((event) => event.number <= end && isListed(event))];
+    });
+    assert.deepEqual(events, expected.map(({ number }) => number).sort((one, other) => one - other), title);
+  }
+  await goTo(page, address, "step=1");
+  await click(page, '#picture [data-about^="map of in-1: attempt 1"] text');
+  assert.equal(await text(page, ".of-operation h3"), "The map of in-1");
+  assert.match(await text(page, ".of-operation [aria-current]"), /Attempt 1 begins on W\d$/);
+  assert.match(await text(page, ".of-operation"), /Attempt 2 begins on W\d, 10\.\d+ s after attempt 1, which was killed/);
+};
+
 module.exports.uses = [
+  [{ test: "crashes_mr", seed: 0 }, eachTaskAgreesWithTheRecord],
   [{ test: "step_half_written_mr", seed: 0 }, aSecondAttemptStandsBesideAPausedOne],
   [{ test: "step_half_written_mr", seed: 0 }, anEmptiedFileIsMarkedAndItsNameStaysText],
   [{ test: "crashes_mr", seed: 0 }, onlyKilledWorkersHaveACross],

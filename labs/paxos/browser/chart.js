@@ -2,7 +2,8 @@
 // Compares the chart of ballots with the events of its run.
 "use strict";
 const assert = require("node:assert/strict");
-const { count, eventsOfKind, goTo, text, texts } = require("../../../tests/tools/page/browser/reader.js");
+const { accountsOf, recordOf } = require("../../../tests/tools/page/browser/following.js");
+const { click, count, eventsOfKind, goTo, text, texts } = require("../../../tests/tools/page/browser/reader.js");
 
 /**
  * @typedef {(page: import("playwright-core").Page, file: string, address: string) => Promise<void>} Use
@@ -67,13 +68,33 @@ const theRivalHasAColumnAndArrows = async (page, file, address) => {
   const [prepare] = await eventsOfKind(page, "ballot");
   const [sent] = await eventsOfKind(page, "send");
   await goTo(page, address, `event=${prepare.number}`);
-  const head = await page.locator("#states > div", { hasText: `C${prepare.proposer} a client` }).boundingBox();
+  const head = await page.locator("#states > div", { hasText: `C${prepare.proposer}client` }).boundingBox();
   const mark = await page.locator(`#picture [data-event="${prepare.number}"] .mark`).boundingBox();
   assert.ok(head && mark && head.x < mark.x && mark.x < head.x + head.width, file);
   assert.equal(await count(page, `#picture [data-event="${sent.number}"] .arrow`), 1);
 };
 
+/** @type {Use} */
+const eachBallotAgreesWithTheRecord = async (page, _file, address) => {
+  const record = recordOf("duel_px");
+  const ballots = Map.groupBy(record.filter(({ kind }) => kind === "ballot"), ({ fields }) => `Ballot ${fields.ballot} for "${fields.key}"`);
+  const accounts = await accountsOf(page, "ballots");
+  assert.deepEqual(accounts.map(({ title }) => title), [...ballots.keys()]);
+  for (const { title, events } of accounts) {
+    const own = ballots.get(title) ?? [];
+    const replies = own.filter(({ fields }) => !["prepare", "propose"].includes(fields.action)).map(({ causes }) => causes[0]);
+    const endings = record.filter(({ kind, causes }) => ["deliver", "loss"].includes(kind) && replies.includes(causes[0]));
+    assert.deepEqual(events, [...own, ...endings].map(({ number }) => number).sort((one, other) => one - other), title);
+  }
+  await goTo(page, address, `event=${accounts[0].events[1]}`);
+  await click(page, `#picture .of-chart[data-event="${accounts[0].events[1]}"] text`);
+  assert.equal(await text(page, ".of-operation h3"), accounts[0].title);
+  assert.deepEqual(new Set(await texts(page, "#picture .followed text.ballot")), new Set([accounts[0].title.split(" ")[1]]));
+  assert.ok(await count(page, "#picture .dimmed text.ballot") > 0);
+};
+
 module.exports.uses = [
+  [{ test: "duel_px", seed: 0 }, eachBallotAgreesWithTheRecord],
   [{ test: "basic_px", seed: 0 }, theHeadHasTheHighestBallotsOfEachKey],
   [{ test: "duel_px", seed: 0 }, theHeadHasTheHighestBallotsOfEachKey],
   [{ test: "duel_px", seed: 0 }, eachReplyHasASignBelowItsAcceptor],

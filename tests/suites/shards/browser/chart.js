@@ -35,9 +35,9 @@ const lateStepsHaveTheirOwnSigns = async (page, file, address) => {
 
 const aCallIsFollowedAcrossAMove = async (page) => {
   assert.equal(await count(page, "#picture .dimmed"), 0);
-  await page.locator("#notable").selectOption({ index: 1 });
+  await page.locator("#followables").selectOption({ index: 1 });
   const lines = await texts(page, ".of-operation span");
-  const inOrder = [/^C0 calls/, /^g1 answers Write: Ok.*the reply is lost \(\d+.times\)/, /Ok to Freeze/, /Ok to Install/, /makes configuration 2 current/,
+  const inOrder = [/^C0 calls/, /^g1 answers Write: Ok.*the reply is lost/, /^g1 answers Write: Err.* \(2.times\)/, /Ok to Freeze/, /Ok to Install/, /makes configuration 2 current/,
     /^reads the store, where configuration 2/, /^g2 answers Write: Ok\(\(\)\)$/, /^the call returns Done/];
   assert.match(lines.join("\n"), new RegExp(inOrder.map(({ source }) => source).join("[^]*"), "m"));
   await click(page, ".of-operation a", "Ok to Install");
@@ -50,7 +50,7 @@ const aCallIsFollowedAcrossAMove = async (page) => {
   assert.ok(await page.locator("#picture .dimmed").first().evaluate((element) => getComputedStyle(element).opacity) < 0.5);
 
   await press(page, "Escape");
-  assert.deepEqual([await count(page, "#picture .dimmed"), await count(page, ".of-operation li"), page.url().includes("call=")], [0, 0, false]);
+  assert.deepEqual([await count(page, "#picture .dimmed"), await count(page, ".of-operation li"), page.url().includes("follow=")], [0, 0, false]);
   await press(page, "c");
   assert.deepEqual(await texts(page, ".of-operation span"), lines);
   await page.locator("#unfollow").click();

@@ -14,7 +14,7 @@ const entriesOf = (folder) => (fs.statSync(folder, { throwIfNoEntry: false })?.i
 // A passing run, given as `{ test, seed }`, may stand in place of the path. See `write_page.js`.
 const filesOfLabs = ["tests/suites", "labs"].flatMap(entriesOf).filter((lab) => fs.statSync(lab).isDirectory())
   .flatMap((lab) => entriesOf(path.join(lab, "browser"))).filter((file) => file.endsWith(".js"));
-const uses = ["./uses.js", "./groups.js", "./lab_hooks.js", "./player.js", "./inspector.js", "./small_window.js", "./code.js", "./moments.js", ...filesOfLabs].flatMap((file) => {
+const uses = ["./uses.js", "./groups.js", "./lab_hooks.js", "./player.js", "./inspector.js", "./small_window.js", "./code.js", "./stepping.js", "./following.js", "./truth.js", "./moments.js", ...filesOfLabs].flatMap((file) => {
   assert.ok(Array.isArray(require(file).uses), `${file} must export the list \`uses\``);
   return require(file).uses;
 });
@@ -72,7 +72,7 @@ const check = async (page, file, address) => {
   const expected = JSON.parse(fs.readFileSync(path.join(folder, file.replace(".html", ".json"))));
   assert.deepEqual(await page.evaluate(differences, expected), [], file);
 
-  // Steps by key and by button, which the address names.
+  // Steps by click and by key, which the address names.
   const step = () => page.evaluate(() => [...document.querySelectorAll("#steps button")].findIndex((button) => button.classList.contains("now")));
   const steps = await page.locator("#steps button").count();
   assert.equal(await page.locator("#steps").innerText().then((text) => text.includes("undefined")), false, file);
@@ -82,7 +82,7 @@ const check = async (page, file, address) => {
     await page.keyboard.press("n");
     assert.equal(await step(), 1, file);
     assert.match(page.url(), /#step=2$/);
-    await page.locator("#back").click();
+    await page.keyboard.press("p");
     assert.equal(await step(), 0, file);
     await page.goto("about:blank");
     await page.goto(`${address}#step=2`);
@@ -169,6 +169,8 @@ const checkClass = async (page, file) => {
     await first.locator("summary").click();
     assert.equal(await first.locator(".names a:visible").count(), codes.filter((other) => other === code).length, file);
   }
+
+  await require("../../audit/browser/class.js").checkSorting(page, file);
 
   const ground = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
   const light = await ground();

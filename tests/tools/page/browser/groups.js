@@ -64,7 +64,9 @@ const aStateThatIsNotRaftsHasNamesAndValues = async (page) => {
   assert.equal(await count(page, "#states .pill"), 0);
   assert.match(await text(page, "#picture"), /ticket to 1/);
   assert.ok(await count(page, "#picture .message") >= 4, "the calls of clients are drawn");
-  assert.equal(await page.locator("#legend .of-raft").first().isVisible(), false);
+  await press(page, "?");
+  assert.deepEqual(await Promise.all(["#help", "#legend .of-raft >> nth=0"].map((part) => page.locator(part).isVisible())), [true, false]);
+  await press(page, "Escape");
   await click(page, "#steps button", "crashes");
   assert.ok((await texts(page, "#states > div")).some((cell) => /^S\d down$/.test(cell)), "a crash takes the values away");
 };

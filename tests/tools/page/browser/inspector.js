@@ -62,7 +62,7 @@ const theLastLineLeadsToItsMessageAndBack = async (page) => {
 const aLineOfTheStoryIsRestoredWithItsCall = async (page) => {
   await click(page, "#steps button", "asks S0 for its vote");
   const shown = await text(page, "#inspector");
-  assert.match(shown, /Call \d+.*stage 1/);
+  assert.match(shown, /Call \d+.* calls RequestVote on S0/);
   await page.reload();
   assert.equal(await text(page, "#inspector"), shown);
 };
@@ -145,7 +145,7 @@ const aHiddenHeartbeatSaysWhyItIsLost = async (page, _file, address) => {
   await goTo(page, address, `event=${event.causes[0]}`);
   await click(page, `#picture [data-event="${firstLost.number}"] text.quiet`);
   assert.match((await pairs(page, "message")).fate, /^lost: the link from S\d to S\d is cut/);
-  assert.match(await text(page, "#inspector .of-stages"), /stage 1: .*is lost, because/s);
+  assert.match(await text(page, "#inspector .of-stages"), /calls AppendEntries .*is lost, because/s);
   assert.equal(await count(page, "#picture .message.lost.chosen"), 1, "it is drawn while it is selected");
   assert.ok(await count(page, "#inspector .of-folded a") > 1);
 };
@@ -167,7 +167,7 @@ const anOperationHasOneName = async (page, _file, address) => {
   assert.match((await pairs(page, "message")).fate, /^(arrives|lost)/);
   assert.equal(await text(page, "#inspector .of-operation h3"), name);
   assert.equal(await count(page, "#picture .message.chosen"), 1);
-  await click(page, "#inspector .of-operation a", `entry ${result.entry}`);
+  await click(page, "#inspector .of-operation .fate a", `Entry ${result.entry} `);
   assert.ok((await pairs(page, "entry"))[`S${result.answered_by}`].includes(`, committed, command for ${invoke.what}`));
 };
 
@@ -188,7 +188,7 @@ const aClickOnALogSelectsItsEntry = async (page) => {
   const box = await page.locator("#logs .stretch").first().boundingBox();
   assert.ok(box);
   await page.mouse.move(box.x + 4, box.y + 4);
-  assert.match(await text(page, "#about"), /^Entry 1 of S0: term \d+, committed, command \d+$/);
+  assert.match(await text(page, "#about"), /^Entry 1 of S0: term \d+, committed, command \d+\u2026\d+$/);
   await page.mouse.click(box.x + 4, box.y + 4);
   await page.waitForURL(/&entry=1$/);
   await click(page, "#inspector .of-entry dd a", "S0");
@@ -229,7 +229,7 @@ const theStudentsTextStaysText = async (page, _file, address) => {
     run.header.excerpts = [{ place: "src/odd.rs:2", first_line: 1, above: [odd], marked: ["", odd, ""], below: [] }];
     run.header.report = odd;
   }, "step=1&entry=1");
-  const places = ["#steps", ".of-entry", ".of-heading h2", ".of-heading .values", ".of-source mark", ".of-source code >> nth=0", "#report pre"];
+  const places = ["#steps", ".of-entry", ".of-heading .values", ".of-source mark", ".of-source code >> nth=0", "#report pre"];
   for (const place of places) assert.ok((await text(page, place)).includes(odd), place);
   await press(page, "Home");
   await press(page, "ArrowRight");
@@ -249,9 +249,11 @@ const smallThingsAreRight = async (page) => {
     window.labels = [];
     new MutationObserver(() => labels.push(button.textContent)).observe(button, { childList: true });
   }`);
+  await press(page, "?");
   await page.locator("#copy").click();
   await page.waitForFunction(() => Reflect.get(window, "labels").length === 2);
   assert.match(await page.evaluate("labels.join()"), /^(Copied|Selected),Copy$/);
+  await press(page, "Escape");
   await press(page, "/");
   assert.equal((await page.locator("body").innerText()).match(/\d+ events/g)?.length, 1);
 };

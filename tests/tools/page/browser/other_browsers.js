@@ -135,16 +135,16 @@ const usePages = async (driver, folder, name) => {
   const withCode = writePage(folder, { test: "basic_agree_2b", seed: 0, why: ["--call", "1"] });
 
   await open("red/version-2.html");
-  await expect("#inspector h2", /has no vote in that term/);
+  await expect("#steps .now", /The test fails here/);
   await expect("#picture", /withdraws its vote/);
   await click("#inspector .of-causes li:nth-child(2) a");
   await expect("#inspector", /S0 receives AppendEntries from S2.*leader_commit.*arrives after/);
   await driver.evaluate("`${history.back()}`");
-  await expect("#inspector h2", /has no vote in that term/);
+  await expect("#steps .now", /The test fails here/);
 
   await open("backup_2b.html");
   for (const key of "nnnn") await press(key);
-  await expect("#inspector h2", /^5/);
+  await expect("#steps .now", /^5/);
   await click("#logs .stretch");
   await expect("#inspector .of-entry", /^Entry \d+.*S4term \d+, committed, command \d+/);
   fs.writeFileSync(path.join(folder, `${name}.png`), await driver.screenshot(), "base64");
@@ -152,12 +152,15 @@ const usePages = async (driver, folder, name) => {
   await expect("#caption.now", /^6/);
 
   await open(withCode);
-  await expect("#inspector .of-turn", /thread `.*` .*\.rs\d+/);
-  await click("#steps button");
-  await expect("#inspector .of-heading ~ .of-turn", /thread `.*\.rs\d+.* = /);
-  await driver.evaluate(`\`\${${element("#code-rows a.value")}.scrollIntoView({ block: "center" })}\``);
-  await click("#code-rows a.value");
-  await expect("#inspector .of-turn:first-child .now", /previous execution/);
+  await expect("#turn", /S\d: thread .* receives/);
+  await click("[data-move=into]");
+  await expect("#stack", /^Call stackwith_state/);
+  await click("[data-move=next]");
+  await click("#values p > a");
+  await expect("#inspector .of-value", / = .* at \w+\.rs:\d+/);
+  await click("#source .now .number");
+  await expect("#inspector .of-executions", /^Executions of/);
+  fs.writeFileSync(path.join(folder, `${name}-code.png`), await driver.screenshot(), "base64");
 };
 
 (async () => {

@@ -148,7 +148,9 @@ const aTimerRunsDownToItsElection = async (page, _file, address) => {
   assert.ok(rings.length > 5 && rings[0] > 0.9 && rings[rings.length - 1] < 0.1, `${rings}`);
   assert.ok(rings.every((ring, frame) => frame === 0 || ring < rings[frame - 1]), `${rings}`);
   assert.deepEqual([states.at(-1)?.role, states.at(-1)?.ring], ["leader \u00b7 term 1", 0]);
+  await page.keyboard.press("?");
   assert.doesNotMatch(await page.locator("#player-legend").innerText(), /estimated/);
+  await page.keyboard.press("Escape");
 };
 
 /** @type {Use} */
@@ -160,7 +162,9 @@ const withoutAViewTimersAreEstimates = async (page, _file, address) => {
   const { timer, role } = (await picture(page)).servers[candidate.server];
   assert.deepEqual([timer[0], role], ["\u2248", ""]);
   assert.ok(Math.abs(parseFloat(timer.slice(1)) - (candidate.at_us - at_us) / 1000) < 5, timer);
+  await page.keyboard.press("?");
   assert.match(await page.locator("#player-legend").innerText(), /in flight\. A thin ring .* estimated/);
+  await page.keyboard.press("Escape");
 };
 
 /** @type {Use} */

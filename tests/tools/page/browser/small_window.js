@@ -17,15 +17,15 @@ const flawsOfLayout = () => {
   const visible = (selector) => /** @type {HTMLElement[]} */ ([...document.querySelectorAll(selector)]).filter((element) => element.checkVisibility({ visibilityProperty: true }));
   const nameOf = (/** @type {Element} */ element) => `${element.id || element.getAttribute("class")} "${element.textContent?.slice(0, 40)}"`;
   const flaws = [];
-  for (const element of visible("#story, #inspector, #logs, #scroll, #stage, #roster, footer button, #controls > *, dialog, dialog form > *")) {
+  for (const element of visible("#story, #inspector, #logs, #scroll, #stage, #roster, #top > *, #editor, #editor button:not(#tabs *), #code-search, #stack, #values, footer > *, #controls > *, dialog, dialog form > *")) {
     const { left, right, top, bottom } = element.getBoundingClientRect();
     if (left < 0 || top < 0 || right > innerWidth + 0.5 || bottom > innerHeight + 0.5) flaws.push(`outside the window: ${nameOf(element)}`);
   }
-  for (const element of visible("#story, #inspector, #scroll, #stage")) {
+  for (const element of visible("body:not(.traced) #story, #inspector, #scroll, #stage, #source")) {
     if (element.clientWidth < 270 || element.clientHeight < 150) flaws.push(`too small: ${element.id}`);
   }
   // Only the diagram and preformatted text may scroll sideways.
-  for (const element of visible("#story, #inspector, #code-rows, #roster, #rows, #rows .row, #states > div:not(.chart), #states .values:not([title])")) {
+  for (const element of visible("#story, #inspector, #stack, #values, #roster, #rows, #rows .row, #states > div:not(.chart), #states .values:not([title])")) {
     if (element.scrollWidth > element.clientWidth + 1) flaws.push(`cut off: ${nameOf(element)}`);
   }
   for (const element of visible("#states > div:not(.chart)")) {
@@ -58,7 +58,7 @@ const nothingIsCutOff = async (page, file) => {
   }
   for (const colorScheme of /** @type {const} */ (["light", "dark"])) {
     await page.emulateMedia({ colorScheme });
-    for (const key of ["n", "n", "ArrowRight", "v", "v", "/", "Escape", "i", "Escape"]) {
+    for (const key of ["n", "n", "ArrowRight", "v", "v", "/", "Escape", "i", "Escape", "?", "Escape"]) {
       await page.keyboard.press(key);
       await check(`${colorScheme}, after ${key}`);
     }
@@ -88,8 +88,8 @@ const tabReachesEveryControl = async (page, file, address) => {
       assert.equal(focus.flaw, undefined, `${file}: the focus is not visible`);
       isKnown = focus.isKnown;
     }
-    // The keys n and p move among the lines of the story, of which Tab visits one.
-    const missed = await page.locator(":is(a, button, input, select, summary):not([data-visited], #steps *):visible").evaluateAll((all) => all.map(({ outerHTML }) => outerHTML));
+    // The keys n and p move among the lines of the story, of which Tab visits one. The values in the source are in a pane too.
+    const missed = await page.locator(":is(a, button, input, select, summary):not([data-visited], #steps *, #source *):visible").evaluateAll((all) => all.map(({ outerHTML }) => outerHTML));
     assert.deepEqual(missed, [], file);
   }
 };
@@ -117,9 +117,13 @@ const scrollsWith = async (page, selector, key) => {
 
 /** @type {Use} */
 const theKeyboardScrollsAndSelects = async (page) => {
-  await page.setViewportSize(HALF_SCREEN);
+  await page.setViewportSize({ ...HALF_SCREEN, height: 360 });
+  await drawn(page);
   await tabTo(page, "#story");
+  await page.locator("#story").evaluate((story) => story.scrollTo(0, 0));
   await scrollsWith(page, "#story", "PageDown");
+  await page.setViewportSize(HALF_SCREEN);
+  await drawn(page);
   await tabTo(page, "#open-report");
   await press(page, "Enter");
   await scrollsWith(page, "#report pre", "ArrowRight");
@@ -159,4 +163,4 @@ const uses = [
   ["red/smaller.html", theKeyboardScrollsAndSelects],
 ];
 
-module.exports = { HALF_SCREEN, flawsOfLayout, nothingIsCutOff, tabTo, uses };
+module.exports = { HALF_SCREEN, flawsOfLayout, nothingIsCutOff, tabReachesEveryControl, tabTo, uses };

@@ -5,8 +5,8 @@ const fs = require("node:fs");
 const { count, drawn, eventsOfKind, press, text, texts } = require("./reader.js");
 
 const theViolatedRuleIsSelected = async (page) => {
-  assert.match(await text(page, "#steps li:last-child .now"), /withdraws its vote|has no vote in that term/);
-  assert.equal(await count(page, "#facts button"), 2);
+  assert.match(await text(page, "#headline"), /withdraws its vote|has no vote in that term/);
+  assert.match(await text(page, "#steps li:last-child .now"), /The test fails here/);
   assert.equal(await count(page, "#picture .pin.now.wrong"), 1);
   assert.equal(await text(page, "#states s"), "S2", "the vote that is gone");
 };
@@ -101,7 +101,7 @@ const aMessageSaysWhatTheNetworkDid = async (page, file, address) => {
   const cuts = (await eventsOfKind(page, "cut")).filter(({ number }) => number < found.cut);
   assert.ok(cuts.length < 2 * 4, "a partition of five servers cuts at least four links in both directions");
   assert.match(await text(page, "#inspector"), /some links are cut.*lost: the link from S\d to S\d is cut\b/);
-  assert.match(await text(page, "#inspector .of-stages"), /^Call \d+.*stage 1: .*link: the (request|reply) is lost, because .*call\.rs:\d+.*returns Lost.*The handler/s);
+  assert.match(await text(page, "#inspector .of-stages"), /^Call \d+.* calls .*link: the (request|reply) is lost, because .*call\.rs:\d+.*returns Lost.*The handler/s);
   await press(page, "i");
   assert.match(await text(page, "#what-if-help"), /^This message is lost because the link from S\d to S\d is cut\b[^.]*\. That is not a random loss/);
   assert.equal(await page.locator("#what-if-lines").isVisible(), false);
@@ -115,7 +115,7 @@ const eventsAreFilteredAndEntriesNamed = async (page) => {
   assert.ok(rows.length > 1 && rows.every((row) => /appendS1: /.test(row)), rows.join("\n"));
   await page.locator("#rows .row").first().click();
   await page.locator("#logs .row").nth(1).locator(".stretch").first().hover({ force: true });
-  assert.match(await text(page, "#about"), /^Entry 1 of S1: .* command \d+$/);
+  assert.match(await text(page, "#about"), /^Entry 1 of S1: .* command \d+\u2026\d+$/);
 };
 
 // The contrast of each colour of text on each ground, as WCAG 2 defines it.
@@ -127,7 +127,7 @@ const bothThemesAreLegible = async (page) => {
   };
   for (const colorScheme of ["light", "dark"]) {
     await page.emulateMedia({ colorScheme });
-    const grounds = await Promise.all(["ground", "card", "soft", "red-ground", "on"].map(luminance));
+    const grounds = await Promise.all(["ground", "card", "soft", "red-ground", "on", "now", "chosen"].map(luminance));
     for (const name of ["ink", "muted", "red", "green", "t0", "t1", "t2", "t3", "t4", "t5"]) {
       const own = await luminance(name);
       assert.ok(grounds.every((ground) => (colorScheme === "light" ? ground / own : own / ground) >= 4.5), `${name}, ${colorScheme}`);
@@ -204,7 +204,7 @@ const aPauseIsDrawn = async (page) => {
 };
 
 const thePossibleCauseComesFirst = async (page) => {
-  assert.match(await text(page, "#headline + #causes"), /^Possible cause: warning\[missed-notification\]/);
+  assert.match(await text(page, "#story > #causes:first-child"), /^Possible cause: warning\[missed-notification\]/);
   await page.locator("#causes button").click();
   assert.match(await text(page, "#inspector h2"), /warning.*missed-notification/);
 };

@@ -23,7 +23,7 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   drawn.messages.forEach(({ sent, arrived, hasWords }) => {
     // A label is on the right of its column, so only the left end of an arrow can touch it.
     const [from, to] = [sent.from, sent.to].map(drawn.columnOf);
-    row(sent, { ...(arrived.length === 0 && { above: 4, below: 12 }), ...(hasWords && { above: 6, below: arrived.length > 0 ? 6 : 18 }), ...(from < to && { leftEnd: from }) });
+    row(sent, { ...(arrived.length === 0 && { above: 2, below: 9, stub: from < to ? from : from - 1 }), ...(hasWords && { above: 6, below: arrived.length > 0 ? 6 : 18 }), ...(from < to && { leftEnd: from }) });
     arrived.forEach((event) => row(event, { after: sent.number, ...(to < from && { leftEnd: to }) }));
   });
   // The pin of a step needs as much room as a mark, unless it is on one.
@@ -46,7 +46,7 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   const ticks = [];
   // The room below an event is added after its last row.
   let owed = 0;
-  for (const [place, { event, column, after, leftEnd, above = 0, below = 0 }] of rows.entries()) {
+  for (const [place, { event, column, after, leftEnd, stub, above = 0, below = 0 }] of rows.entries()) {
     y += above;
     const gap = event.at - at;
     if (event.number !== number) y += run.columns === 0 && gap > 0 ? Math.max(MESSAGE_FALLS, squeezed(gap)) : squeezed(gap);
@@ -59,6 +59,8 @@ const axisOf = (run, drawn, room, zoom = 1) => {
       y = Math.max(y, (last.get(leftEnd) ?? 0) + LABEL_CLEARS);
       lastEnds.set(leftEnd, y);
     }
+    // The cross of a lost message is below its start, where the next label would stand.
+    if (stub !== undefined) lastEnds.set(stub, y + 13);
     if (gap > 12000) ticks.push({ y: y - 17, words: `+${Math.round(gap / 1000)} ms`, isGap: true });
     if (!heights.has(event.number) || heights.get(event.number) < y) heights.set(event.number, y);
     if (column !== undefined) ticks.push({ y, words: momentOf(run, event.at), isGap: false });

@@ -42,6 +42,7 @@ const editorOf = (run, code, select) => {
   const tabs = code.files.map((other) => {
     const tab = Object.assign(html("button"), { textContent: other.name, title: other.path });
     tab.addEventListener("click", () => open(other));
+    tab.addEventListener("focus", () => tab.scrollIntoView({ block: "nearest", inline: "nearest" }));
     return tab;
   });
   // The files of the first reaction come first, and those in which nothing ran come last.

@@ -53,6 +53,15 @@ const setText = (element, text) => {
 };
 
 /**
+ * Opens a dialog, and lets the keyboard scroll its content.
+ * @type {(id: string) => void}
+ */
+const openDialog = (id) => {
+  /** @type {HTMLDialogElement} */ (elementOf(id)).showModal();
+  /** @type {HTMLElement} */ (elementOf(id).lastElementChild).focus();
+};
+
+/**
  * Replaces the content of a pane. If a part of it had the focus, the keyboard does not lose its place.
  * @type {(pane: HTMLElement, content: (Node | string | false | undefined)[]) => void}
  */

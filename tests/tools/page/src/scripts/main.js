@@ -227,7 +227,7 @@ const start = () => {
     "/": () => showEvents(chosen.event), e: () => showEvents(chosen.event), i: () => showWhatIf(run.eventOf(chosen.event)),
     "+": () => zoom(1), "=": () => zoom(1), "-": () => zoom(-1),
     t: () => change({ notes: !view.notes }), h: () => change({ heartbeats: !view.heartbeats }), w: () => change({ wide: !view.wide }),
-    c: () => followNext(1), C: () => followNext(-1), "?": () => document.getElementById("help").showModal(),
+    c: () => followNext(1), C: () => followNext(-1), "?": () => openDialog("help"),
     ...(run.hasNamedGroups && { g: toggleChosen }),
     d: () => document.getElementById("inspector").focus(), l: () => {
       document.getElementById("entry").focus();

@@ -37,7 +37,7 @@ const entrySection = ({ run, chosen: { entry: index, group: name }, event, state
   const agreeing = grouped(groups.flatMap((group) => comparedLogs(group, state).logs), (/** @type {Log} */ log) => entryWords(run, log, index));
   const rows = [...agreeing].map(([words, logs]) => {
     const links = logs.flatMap(appendLink);
-    return [logs.map(({ node }) => nameOf(run, node)).join(" "), words, ...(links.length > 0 ? [htmlWith("p", "", " see it appended on", ...links)] : [])];
+    return [logs.map(({ node }) => nameOf(run, node)).join(" "), new Text(words), ...(links.length > 0 ? [htmlWith("p", "", " see it appended on", ...links)] : [])];
   });
   /** @type {(id: string, entry: number | undefined, sign: string, title: string) => HTMLElement} */
   const control = (id, entry, sign, title) => Object.assign(link({ entry }, sign), { id, title, ariaLabel: title });

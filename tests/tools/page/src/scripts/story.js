@@ -35,7 +35,7 @@ const storyOf = (run, choose, code) => {
   const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line) && !story.headline.includes(line) && !(story.hint && line.startsWith("guess: ")));
   put("details", story.lock_orders ? "" : [...details, ...story.beside ?? []].join("\n"));
   document.getElementById("open-report").hidden = !header.report;
-  document.getElementById("open-report").addEventListener("click", () => document.getElementById("report").showModal());
+  document.getElementById("open-report").addEventListener("click", () => openDialog("report"));
   document.querySelector("#report pre").textContent = header.report ?? "";
   put("hint", story.hint ? `Guess: ${story.hint}` : "");
   // A test that has waited in vain marks no line, and an earlier warning may be all that names the mistake.
@@ -73,7 +73,7 @@ const storyOf = (run, choose, code) => {
     return item;
   }));
   document.body.classList.toggle("ordered", run.events.some((event) => event.kind === "order" && event.calls));
-  document.getElementById("open-help").addEventListener("click", () => document.getElementById("help").showModal());
+  document.getElementById("open-help").addEventListener("click", () => openDialog("help"));
   document.getElementById("copy").addEventListener("click", ({ target }) => copyText(document.getElementById("again"), header.rerun, target));
   document.getElementById("legend-paused").hidden = !run.events.some((event) => event.kind === "pause");
   // A possible cause stays in view when the page opens.
