@@ -12,9 +12,9 @@ use std::sync::{Mutex, PoisonError};
 use corosensei::stack::{DefaultStack, Stack as _};
 use corosensei::{Coroutine, CoroutineResult, Yielder};
 
-/// The maximum number of stacks kept for later runs. At the default stack size, this is 256 MiB of address space, but
-/// only pages that have been touched use memory.
-const POOL_LIMIT: usize = 1024;
+/// The maximum number of stacks kept for later runs. A program that spawns threads without end needs this many in each of
+/// its runs. At the default stack size, this is 2.5 GiB of address space, but only pages that have been touched use memory.
+const POOL_LIMIT: usize = 10_240;
 
 /// The stacks of finished simulations, each with its size, kept for reuse.
 ///
