@@ -60,7 +60,7 @@ const stepsVisitExactlyTheRecordedLines = async (page, _file, address) => {
     await goTo(page, address, `row=${rows[0].number}`);
     const times = rows.length - 1;
     const forward = await page.evaluate(linesAlong, { key: "ArrowRight", times });
-    const recorded = rows.map(({ place, code, notes }) => ({ place, code, notes: notes.replaceAll("`", "") }));
+    const recorded = rows.map(({ place, code, notes }) => ({ place, code, notes }));
     assert.deepEqual(forward.map(({ depth: _, ...line }) => line), recorded);
     assert.deepEqual((await page.evaluate(linesAlong, { key: "ArrowUp", shiftKey: true, times })).reverse(), forward);
     if (position % 5 > 0) continue;

@@ -24,7 +24,8 @@ path.choice { stroke: var(--ink); }
 #stage .wire { display: none; }
 .no-raft #states { min-height: 144px; }
 #states > .chart { position: relative; display: flex; gap: 8px; overflow: visible; font-size: 10.5px; }
-.row-names { position: absolute; top: 44px; left: -54px; color: var(--muted); line-height: 19px; white-space: pre; }
+.row-names { position: absolute; top: 44px; left: -62px; width: 62px; padding-left: 8px; background: var(--card); translate: var(--scrolled, 0px); }
+.row-names { color: var(--muted); line-height: 19px; white-space: pre; }
 .panel { display: grid; grid-auto-rows: 19px; line-height: 15px; text-align: center; }
 .panel span { margin: 1px; overflow: hidden; border-radius: 3px; text-overflow: ellipsis; }
 .panel :is(.key, .choice) { grid-column: 1 / -1; background: var(--soft); }

@@ -38,6 +38,7 @@ impl Writes {
             let Some(row) = rows.of_spot(steps, spot).filter(|_| value.former != Former::Same) else { continue };
             let is_doubtful = matches!(steps.role(spot.hit), Some(Role::Changed(_))) && value.former == Former::Unknown;
             let element = if is_literal(steps, spot) { None } else { explainer.element_of(steps, spot) };
+            let element = element.map(|element| element.replace('`', ""));
             writes.extend([row, texts.number_of(description(value, is_doubtful, element, Length::Brief))]);
         }
         Self(Vec::from_iter(fields))

@@ -215,7 +215,7 @@ fn a_value_knows_its_columns_and_the_writes_of_its_field() {
     let code = whole("fields");
     assert_eq!(writes(&code, "keep((state.term, state.commit", "state.term"), ["1", "1 -> 2"]);
     assert_eq!(writes(&code, "keep((state.term, state.commit", "state.log"), ["[]", "[] -> [7]"]);
-    let expected = ["0", "0 -> 5  in `state.peers[0]`", "0 -> 5  in `state.peers[1]`"];
+    let expected = ["0", "0 -> 5  in state.peers[0]", "0 -> 5  in state.peers[1]"];
     assert_eq!(writes(&whole("elements"), "matched + 1", "state.peers[0].matched"), expected);
 }
 

@@ -44,7 +44,7 @@ const valueSection = (given) => {
   if (!field || reader.turn.isCopy) return [claim];
 
   const writes = code.writesOf(field).filter(({ row }) => row.turn.node === reader.turn.node);
-  const lines = writes.map(({ row, text }) => ({ row, cells: [literalCode(plain(text)), html("span", "place", placeOf(row)), html("code", "quiet", codeOf(row))] }));
+  const lines = writes.map(({ row, text }) => ({ row, cells: [literalCode(text), html("span", "place", placeOf(row)), html("code", "quiet", codeOf(row))] }));
   const use = { row: reader, cells: [html("b", "", "used here"), html("span", "place", placeOf(reader)), html("code", "quiet", codeOf(reader))] };
   if (!writes.some(({ row }) => row === reader)) lines.splice(1 + lastUpTo(lines, reader.order, ({ row }) => row.order), 0, use);
   return [
@@ -78,7 +78,7 @@ const executionsSection = (given) => {
     html("h3", "", `Executions of ${file.name}:${line}${where}`),
     all.length === 0 && html("p", "", count === undefined ? "This line has no traced statement." : `${countWords(count)}.`),
     others.length > 0 && htmlWith("p", "", "Also on", ...others),
-    rowList(subject, own.map((row) => ({ row, cells: [html("span", "", row.notes || ownerOf(run, row.turn.node))] }))),
+    rowList(subject, own.map((row) => ({ row, cells: [literalCode(row.notes || ownerOf(run, row.turn.node))] }))),
     count !== 0 && omissionNote(subject),
   ];
 };

@@ -69,7 +69,7 @@ const showValues = (subject, row, sender) => {
     htmlWith("h3", "", row ? `Values at line ${row.line}` : "Values", executions),
     ...values,
     row && row.omitted > 0 && html("p", "values", `${row.omitted} more are left out.`),
-    row?.notes && html("p", "notes", row.notes),
+    row?.notes && htmlWith("p", "notes", new Text(row.notes)),
     parameters.length > 0 && html("h3", "", "Arguments"),
     ...parameters,
     earlier.length > 0 && html("h3", "", "Earlier in this call"),

@@ -61,7 +61,7 @@ const editorOf = (run, code, select) => {
       const className = value.id === subject.chosen.value ? "value followed" : "value";
       return { from, to, element: Object.assign(link, { className, tabIndex: -1, title: plain(`${value.tree.key} = ${value.tree.text} ${value.predicate}`) }) };
     }));
-    const notes = Object.assign(html("span", "notes", row?.notes), { title: row?.notes ?? "" });
+    const notes = Object.assign(html("span", "notes"), { textContent: row?.notes, title: row?.notes ?? "" });
     element.replaceChildren(element.children[0], element.children[1], lineCode(shown, line, found.length > 0 ? found : values), notes);
     if (label) element.append(html("p", "label", label));
     const isMarked = code.isMarked && code.start.file === shown && code.start.line === line && executions.has(line) && isAtStart();

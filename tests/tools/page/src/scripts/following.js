@@ -67,7 +67,7 @@ const entryFates = ({ run, link }, call) => {
   const lines = entries.map((/** @type {any} */ { index, term, group, arrival, append, receipt }) => {
     const committed = receipt?.number === first ? `is committed${entries.length > 1 ? " first" : ""}` : "is committed as a later copy";
     const fate = receipt ? committed : arrival.is_replaced ? "is replaced" : "is not known to be committed";
-    const target = { event: (receipt ?? append ?? arrival).number, entry: index, group };
+    const target = { event: (receipt ?? append ?? arrival).number, entry: index, group: group || undefined };
     const answer = index === answered && arrival.node === server ? `, and ${nameOf(run, server)} answers with it` : "";
     return htmlWith("p", "fate", link(target, `${group ? `${group}'s entry` : "Entry"} ${index} of term ${term}`), ` ${fate}${answer}.`);
   });

@@ -179,7 +179,7 @@ const logPanelOf = (run, selectEntry) => {
     };
     target.addEventListener("click", (event) => {
       showTip("");
-      selectEntry(entryUnder(/** @type {MouseEvent} */ (event)).index, group.name);
+      selectEntry(entryUnder(/** @type {MouseEvent} */ (event)).index, group.name || undefined);
     });
     target.addEventListener("pointerleave", () => showTip(""));
     target.addEventListener("pointermove", (event) => {
