@@ -188,7 +188,7 @@ const sourceAndValuesStayText = async (page, _file, address) => {
 
 /** @type {Use} */
 const aLongRunSaysWhatItsPageOmits = async (page) => {
-  assert.match(await text(page, "#banner"), /Before [\d.]+ s, this page has only the code that the report cites/);
+  assert.match(await text(page, "#sharing"), /Before [\d.]+ s, it has only the code that the report cites.*From [\d.]+ s on, it has no code/);
   await click(page, "#source .now .number");
   assert.match(await text(page, ".of-executions"), /only the code that the report cites/);
   await click(page, "#steps li:nth-child(3) button");
@@ -214,7 +214,7 @@ const leadsTo = (links, faulty) => async (page, _file, address) => {
     await page.goto("about:blank");
     await goTo(page, address, "");
     const decisive = await text(page, HEADING);
-    const [line, pane] = await Promise.all(["#source .now.marked", "#source"].map((it) => page.locator(it).boundingBox()));
+    const [line, pane] = await Promise.all(["#source .now", "#source"].map((it) => page.locator(it).boundingBox()));
     assert.ok(line && pane && line.y >= pane.y && line.y + line.height <= pane.y + pane.height, "the deciding line is in view");
     for (const link of links) await click(page, ":is(#values, .of-origins) a", link);
     assert.notEqual(await text(page, HEADING), decisive, "the cause is in an earlier turn");
@@ -225,13 +225,19 @@ const leadsTo = (links, faulty) => async (page, _file, address) => {
 
 /** @type {Use} */
 const theCitedTurnsAreOnThePage = async (page) => {
-  const marked = await text(page, SELECTED);
+  const marked = await texts(page, "#source .now.marked > code");
   for (const button of await page.locator("#causes button, #steps button").all()) {
     await button.click();
     assert.doesNotMatch(await text(page, HEADING), /no code for this event/);
   }
-  assert.equal(await text(page, "#source .now.marked > code"), marked, "the failure opens the marked line");
-  assert.ok((await text(page, "#source .label")).length > 0, "the report's words stand below its line");
+  assert.deepEqual(await texts(page, "#source .now.marked > code"), marked, "the failure opens the marked line");
+};
+
+/** @type {Use} */
+const theMarkHasItsWordsAndNoValueFromAnotherTime = async (page) => {
+  assert.match(await text(page, "#source .now.marked .label"), /^the applied index changes here/);
+  assert.match(await text(page, "#source .now + .line .notes"), /^message = Command/, "an earlier iteration has had a snapshot");
+  assert.doesNotMatch(await text(page, "#values"), /Command/, "the loop around this line has not yet ended");
 };
 
 const SHORT = { test: "basic_agree_2b", seed: 0, why: ["--call", "1"] };
@@ -250,7 +256,7 @@ module.exports.uses = [
   [SHORT, sourceAndValuesStayText],
   [SHORT, nothingIsCutOff],
   [SHORT, tabReachesEveryControl],
-  [{ test: "figure8_2c", seed: 0, why: ["--call", "1"] }, aLongRunSaysWhatItsPageOmits],
+  [{ test: "figure8_2c", seed: 0, why: ["--call", "500"] }, aLongRunSaysWhatItsPageOmits],
   [{ test: "basic_agree_2b", seed: 0 }, anOrdinaryPageNamesTheCommandThatAddsCode],
 ];
 
@@ -259,6 +265,7 @@ module.exports.planted = [
   ["planted/commit-not-restored.html", leadsTo(["self.commit_index"], "commit_index: 0,")],
   ["planted/commit-not-restored.html", nothingIsCutOff],
   ["planted/commit-not-restored.html", theCitedTurnsAreOnThePage],
+  ["planted/commit-not-restored.html", theMarkHasItsWordsAndNoValueFromAnotherTime],
   ["planted/old-snapshot-reply.html", theCitedTurnsAreOnThePage],
   ["planted/flag-not-cleared.html", leadsTo(["].busy"], "self.peers[peer].busy = true;")],
   ["planted/old-snapshot-reply.html", leadsTo(["peer.matched = 5", "asked_in"], "reply.term, reply.term,")],

@@ -1,6 +1,7 @@
 //! Keeps the probe hits that a plan asks for. Its memory does not grow with the length of the run.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use labsim::line_probes::{self, Position, Signal};
 use labsim::moments::{self, Moment};
@@ -40,6 +41,7 @@ struct Listener {
     found: Vec<Turn>,
     executions: Executions,
     latest: Ends<Turn>,
+    after_latest: Option<Duration>,
     reached: Vec<Vec<u64>>,
     /// True once the rest of the run can only add to `reached`.
     is_served: bool,
@@ -59,6 +61,7 @@ pub(crate) fn install(plan: &'static Plan) {
         found: Vec::new(),
         executions: Executions::default(),
         latest: Ends::default(),
+        after_latest: None,
         reached: plan.probes.iter().map(|probes| vec![0; probes.len()]).collect(),
         is_served: false,
         watches_checkpoints: false,
@@ -92,7 +95,7 @@ fn reach(moment: Moment, _: u32) {
     let Some((hash, position)) = plan.run.checkpoints.get(&event).zip(line_probes::position()) else { return };
     let has = |turns: &BTreeSet<Turn>| listener.has_searched(event) && turns.iter().all(|turn| listener.is_over(*turn));
     if !plan.until.as_ref().is_some_and(has) {
-        return listener.is_served = listener.observer.last_reads.is_empty() && has(&plan.turns);
+        return listener.is_served |= listener.observer.last_reads.is_empty() && has(&plan.turns);
     }
     let Some(mut listener) = guard.take() else { return };
     let unfinished = Vec::from_iter(plan.turns.iter().filter(|turn| !listener.is_over(**turn)));
@@ -181,7 +184,7 @@ impl Listener {
             Search::Nothing => true,
             Search::Hit(order) => order <= self.hits,
             Search::Copy(copy) => copy.event <= event,
-            Search::Line(_) | Search::Field(_) | Search::Latest(_) => false,
+            Search::Line(_) | Search::Field(_) | Search::Latest(..) => false,
         }
     }
 
@@ -196,8 +199,15 @@ impl Listener {
             Search::Copy(DiskCopy { event, server, .. }) => {
                 turn.copy != 0 && turn.node == Some(server) && self.copy_event < event
             }
-            Search::Latest(kept) if turn.copy == 0 => return self.latest.push_last(turn, kept),
-            Search::Line(_) | Search::Field(_) | Search::Latest(_) => false,
+            Search::Latest(kept, end) if turn.copy == 0 => {
+                if position.at <= end || self.latest.last.len() < kept {
+                    return self.latest.push_last(turn, kept);
+                }
+                // Only the counts need the rest of the run.
+                (self.after_latest, self.is_served) = (Some(position.at), true);
+                false
+            }
+            Search::Line(_) | Search::Field(_) | Search::Latest(..) => false,
         };
         if is_found && self.found.last() != Some(&turn) {
             self.found.retain(|other| other.copy == turn.copy);
@@ -240,6 +250,7 @@ impl Listener {
             ran_in_copy: self.executions.ran_in_copy,
             fields: self.observer.field_log.types,
             latest: self.latest,
+            after_latest: self.after_latest,
         }
     }
 }

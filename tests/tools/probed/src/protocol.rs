@@ -127,8 +127,8 @@ pub enum Search {
     Line(LinePlan),
     /// The writes of a field.
     Field(FieldPlan),
-    /// The turns of this many of the last hits in the run itself.
-    Latest(usize),
+    /// The turns of this many hits in the run itself. They are the last ones up to this time, unless there are fewer.
+    Latest(usize, Duration),
 }
 
 /// Which values are formatted.
@@ -191,6 +191,8 @@ pub struct Recording {
     pub fields: Vec<FieldWrites>,
     /// The result of [`Search::Latest`], with one item for each hit. It has no first items.
     pub latest: Ends<Turn>,
+    /// The time of the first hit after those, unless they reach the end of the run.
+    pub after_latest: Option<Duration>,
     /// For each file, the number of hits of each of its probes.
     pub reached: Vec<Vec<u64>>,
     /// The values that have changed since a thread last read them, if the plan has all of its turns from then on.

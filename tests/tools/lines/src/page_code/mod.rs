@@ -21,10 +21,11 @@ mod values;
 mod writes;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use plumbing::listing_request::{Page, Request, Turn};
 use plumbing::output_file::{FileKind, OutputFile};
-use probed::protocol::{Recording, Search};
+use probed::protocol::Search;
 use serde_json::Value;
 
 use crate::listing::{Lister, settle_with};
@@ -33,7 +34,7 @@ use crate::origins::steps::Steps;
 use crate::replay::Replay;
 use crate::source::Sources;
 
-/// A page holds the turns of this many of the run's last probe hits.
+/// A page holds the turns of this many probe hits, which lead up to the last turn that it cites.
 pub(crate) const HITS_MAX: usize = 200_000;
 
 /// Returns the file for `page`, which `lab` has already checked.
@@ -56,7 +57,7 @@ pub(crate) fn write(request: &Request, page: &Page, sources: &Sources, replays: 
     Ok(())
 }
 
-/// Returns the data of the turns that have any of the last `hits_max` hits, of the cited turns, and of their writers.
+/// Returns the data of the cited turns, of their writers, and of the turns that have any of `hits_max` hits before them.
 pub(crate) fn code(
     request: &Request,
     sources: &Sources,
@@ -64,21 +65,21 @@ pub(crate) fn code(
     hits_max: usize,
     replays: &mut dyn Replay,
 ) -> Result<Value, String> {
-    let Recording { latest, reached, .. } = replays.record(&BTreeSet::new(), Search::Latest(hits_max))?;
-    let mut turns = settle_with(request, sources, replays, page.cited.clone(), cited_turns_and_writers)?;
-    turns.extend(latest.iter());
-    let omission = (latest.omitted > 0).then_some(&latest.last);
+    let (mut turns, end) = settle_with(request, sources, replays, page.cited.clone(), cited_turns_and_writers)?;
+    let whole = replays.record(&BTreeSet::new(), Search::Latest(hits_max, end))?;
+    turns.extend(whole.latest.iter());
     settle_with(request, sources, replays, turns, |lister| {
         let recorded = lister.recorded();
-        let code = packing::pack(recorded, lister.outline().as_ref(), page, &reached, omission);
+        let code = packing::pack(recorded, lister.outline().as_ref(), page, &whole);
         // The last turns of a long run have writers too, but following those would never end.
         recorded.forget_missing();
         code
     })
 }
 
-/// Returns the turns that the replay has kept, and those that have written the values of the cited turns.
-fn cited_turns_and_writers(lister: &Lister<'_, '_>) -> BTreeSet<Turn> {
+/// Returns the turns that the replay has kept, and those that have written the values of the cited turns. Also
+/// returns the time at which the last of them ends.
+fn cited_turns_and_writers(lister: &Lister<'_, '_>) -> (BTreeSet<Turn>, Duration) {
     let recorded = lister.recorded();
     let mut explainer = Explainer::new(recorded);
     let mut turns = BTreeSet::from_iter(recorded.recording.traces.iter().map(|trace| trace.turn));
@@ -88,5 +89,6 @@ fn cited_turns_and_writers(lister: &Lister<'_, '_>) -> BTreeSet<Turn> {
         let targets = reads.iter().flat_map(|(_, read)| [read.provenance.target, read.rewrite]).flatten();
         turns.extend(targets.map(|target| target.turn));
     }
-    turns
+    let own = recorded.recording.traces.iter().filter(|trace| trace.turn.copy == 0);
+    (turns, own.filter_map(|trace| Some(trace.hits.iter().next_back()?.at)).max().unwrap_or(Duration::MAX))
 }

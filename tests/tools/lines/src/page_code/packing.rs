@@ -1,9 +1,10 @@
 //! Assembles the data that the page's `scripts/code.js` describes and reads.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 use plumbing::listing_request::{Moment, Page, Turn};
-use probed::protocol::Hit;
+use probed::protocol::{Ends, Hit, Recording};
 use serde_json::{Value, json};
 
 use super::files;
@@ -34,16 +35,10 @@ struct Packer<'p, 'r> {
     shapes: Pool,
 }
 
-/// `reached` has the number of hits of each probe. If the run is too long, `latest` has the turns of its last hits.
-pub(super) fn pack(
-    recorded: &Recorded<'_>,
-    outline: Option<&Outline>,
-    page: &Page,
-    reached: &[Vec<u64>],
-    latest: Option<&VecDeque<Turn>>,
-) -> Value {
+/// `whole` is the replay that has counted all hits, and found the part of the run that the page holds.
+pub(super) fn pack(recorded: &Recorded<'_>, outline: Option<&Outline>, page: &Page, whole: &Recording) -> Value {
     let rows = &Rows::new(recorded, outline);
-    let omitted = omitted_part(&rows.turns, latest);
+    let first_whole = first_whole_hit(&rows.turns, &whole.latest);
     let listed = Vec::from_iter(rows.turns.iter().filter(|listed| !listed.rows.is_empty()));
     let mut events = Events::new();
     for moment in &page.moments {
@@ -55,7 +50,7 @@ pub(super) fn pack(
         turns: listed.iter().map(|listed| (listed.steps.turn(), *listed)).collect(),
         events,
         shares: page.shares.iter().map(|(first, _)| (first.turn.thread, first.event)).zip(0..).collect(),
-        stacks: Stacks::new(rows, omitted.as_ref().map_or(0, |(whole, _)| whole.order)),
+        stacks: Stacks::new(rows, first_whole.map_or(0, |hit| hit.order)),
         values: Values::new(recorded, rows),
         shapes: Pool::default(),
     };
@@ -68,11 +63,11 @@ pub(super) fn pack(
         "spawned": packer.spawned_events(),
         "handled": packer.handlers(&page.handovers),
         "origins": Vec::from_iter(origins),
-        "omission": omitted.map(|(whole, sentence)| json!({"at": whole.at.as_micros() as u64, "sentence": sentence})),
+        "omission": omission(first_whole.map(|hit| hit.at), whole.after_latest),
     });
     // `json!` would copy these large parts.
     code["turns"] = listed.iter().map(|listed| packer.turn(listed)).collect();
-    code["files"] = files::pack(recorded.sources, reached).into();
+    code["files"] = files::pack(recorded.sources, &whole.reached).into();
     code["fields"] = packer.values.writes.pack(recorded.sources).into();
     code["texts"] = packer.values.texts.items.into();
     code["trees"] = packer.values.trees.items.into();
@@ -80,25 +75,31 @@ pub(super) fn pack(
     code
 }
 
-/// Returns the hit from which on the page has every hit, and a sentence about the rest, unless it has them all.
-fn omitted_part<'r>(turns: &[Listed<'r>], latest: Option<&VecDeque<Turn>>) -> Option<(&'r Hit, String)> {
+/// Returns the hit from which on the page has every hit, unless it has them from the start of the run.
+fn first_whole_hit<'r>(turns: &[Listed<'r>], latest: &Ends<Turn>) -> Option<&'r Hit> {
     let own = Vec::from_iter(turns.iter().map(|listed| listed.steps.trace).filter(|trace| trace.turn.copy == 0));
     // The middle of a very long turn is not recorded.
     let gaps = own.iter().filter(|trace| trace.hits.omitted > 0).filter_map(|trace| trace.hits.last.front());
     // The limit usually falls inside a turn, and the turns that have interrupted that one may be missing.
-    let first_of_last = latest.and_then(|latest| {
-        let first = latest.iter().find_map(|turn| own.iter().find(|trace| trace.turn == *turn))?;
-        first.hits.iter().next_back()
+    let first = latest.iter().find_map(|turn| own.iter().find(|trace| trace.turn == *turn));
+    let end_of_first = first.filter(|_| latest.omitted > 0).and_then(|trace| trace.hits.iter().next_back());
+    gaps.chain(end_of_first).max_by_key(|hit| hit.order)
+}
+
+/// Describes the part of the run that has all of its code, unless that is the whole run.
+fn omission(from: Option<Duration>, to: Option<Duration>) -> Option<Value> {
+    let before = from.map(|from| {
+        format!(
+            "Before {} s, it has only the code that the report cites, and the writers of its values.",
+            seconds(from)
+        )
     });
-    let whole = gaps.chain(first_of_last).max_by_key(|hit| hit.order)?;
-    let sentence = match latest {
-        Some(_) => format!(
-            "Before {} s, this page has only the code that the report cites, and the writers of its values.",
-            seconds(whole.at)
-        ),
-        None => "The middle of a turn in this run is too long to record.".to_owned(),
-    };
-    Some((whole, sentence))
+    let after = to.map(|to| format!("From {} s on, it has no code.", seconds(to)));
+    let sentence =
+        Vec::from_iter(["This page holds a part of a long run.".to_owned()].into_iter().chain(before).chain(after))
+            .join(" ");
+    let micros = |time: Option<Duration>| time.map(|time| time.as_micros() as u64);
+    from.or(to).map(|_| json!({"from": micros(from), "to": micros(to), "sentence": sentence}))
 }
 
 impl<'r> Packer<'_, 'r> {

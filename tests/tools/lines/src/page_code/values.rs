@@ -56,7 +56,7 @@ impl<'v, 'r> Values<'v, 'r> {
         let mut by_row = BTreeMap::<usize, OfRow>::new();
         for spot in (0..steps.hits.len()).flat_map(|hit| steps.spots(hit)) {
             let read = self.explainer.read(steps, spot);
-            let value = read.and_then(|read| self.read(listed, spot, read)).or_else(|| self.result(steps, spot));
+            let value = read.and_then(|read| self.read(listed, spot, read)).or_else(|| self.result(listed, spot));
             let Some((row, value)) = value else { continue };
             let (known, omitted) = by_row.entry(row).or_default();
             match known.contains(&value) {
@@ -92,7 +92,8 @@ impl<'v, 'r> Values<'v, 'r> {
         Some((row, value.into()))
     }
 
-    fn result(&mut self, steps: &Steps<'r>, spot: Spot) -> Option<(usize, Value)> {
+    fn result(&mut self, listed: &Listed<'r>, spot: Spot) -> Option<(usize, Value)> {
+        let steps = &listed.steps;
         let named = steps.named(spot).filter(|named| named.place.part == Part::Whole)?;
         let (label, predicate) = match steps.role(spot.hit)? {
             Role::Locals | Role::Variable | Role::State | Role::Literal => (&*named.label, "is set by this line"),
@@ -101,7 +102,11 @@ impl<'v, 'r> Values<'v, 'r> {
             Role::Parameters | Role::Inputs | Role::Index => return None,
         };
         let row = self.rows.of_spot(steps, spot)?;
-        Some((row, self.value(steps, spot, (label, steps.text(spot)?), predicate).into()))
+        let mut value = self.value(steps, spot, (label, steps.text(spot)?), predicate);
+        // The rows of a block or a call on the line come before its result.
+        let begun = listed.rows.partition_point(|row| row.orders[0] <= steps.hits[spot.hit].order);
+        value.push((listed.first_row + begun).saturating_sub(row + 1).into());
+        Some((row, value.into()))
     }
 
     fn value(&mut self, steps: &Steps<'r>, spot: Spot, (label, text): (&str, &'r str), predicate: &str) -> Vec<Value> {

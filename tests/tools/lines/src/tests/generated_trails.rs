@@ -116,7 +116,8 @@ fn a_value_is_followed_to_its_own_source_and_never_to_an_equal_one() {
     let program = Program::new("generated-trails", &lines.join("\n"));
     let run = program.run("");
     let mut replays = run.replays();
-    let turns = replays.record(&BTreeSet::new(), Search::Latest(usize::MAX)).unwrap().latest.last;
+    let turns =
+        replays.record(&BTreeSet::new(), Search::Latest(usize::MAX, std::time::Duration::MAX)).unwrap().latest.last;
 
     let plan = (BTreeSet::from_iter(turns), Search::Nothing);
     let found = settle((&run.request, &program.sources), &mut replays, plan, |recorded| {

@@ -164,7 +164,7 @@ fn an_event_names_a_row_of_its_own_turn() {
 }
 
 #[test]
-fn a_long_run_keeps_the_decisive_turn_its_writers_and_the_last_turns() {
+fn a_long_run_keeps_the_decisive_turn_its_writers_and_the_turns_before_it() {
     let mut run = SAMPLE.run("fields");
     run.at("state.term.max(2)");
     assert!(matches!(run.request.question, Question::At(_)));
@@ -172,8 +172,14 @@ fn a_long_run_keeps_the_decisive_turn_its_writers_and_the_last_turns() {
     let start = code.row(&code.0["start"]).unwrap();
     assert!(start.source().contains("state.term.max(2)"));
     assert!(code.row(&code.0["origins"][0][1]).unwrap().heading.contains("`voter`"));
-    assert!(code.0["omission"]["sentence"].to_string().contains("only the code that the report cites"));
+    let sentence = code.0["omission"]["sentence"].to_string();
+    assert!(sentence.contains("only the code that the report cites") && sentence.contains("has no code"), "{sentence}");
+    assert!(!code.rows().iter().any(|row| row.heading.contains("`reader`")), "the hits lead up to the cited turn");
+}
 
+#[test]
+fn a_value_says_if_the_page_omits_its_source() {
+    let code = Code::of(&SAMPLE.run("fields"), 12);
     assert!(!code.rows().iter().any(|row| row.heading.contains("`appender`")));
     let (sentence, target) = code.last_with("keep((state.term, state.commit").value("state.next");
     assert!(sentence.ends_with("in a turn that this page omits") && target.is_none(), "{sentence}");

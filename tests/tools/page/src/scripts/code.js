@@ -18,7 +18,8 @@
  * @property {number | null} start The row at which the page opens.
  * @property {boolean} is_marked True if that row is known to be the decisive one.
  * @property {[sentence: string, row: number][]} origins Where the values of that row's reaction come from.
- * @property {{ at: number, sentence: string } | null} omission Some rows before this time are missing.
+ * @property {{ from: number | null, to: number | null, sentence: string } | null} omission The page has all rows only between
+ *   these times.
  *
  * @typedef {[node: number | null, copy: number, thread: number, first: [order: number, at: number, event: number],
  *   stretches: [rows: number, share: number | null, heading: string][], events: number[], rows: number[],
@@ -26,7 +27,8 @@
  * @typedef {[file: number, line: number, order: number, at: number, event: number, call: number, notes: number,
  *   omitted: number, ...values: number[]]} PackedRow
  * @typedef {[label: number, tree: number, predicate: number, field: number | null, source?: number | null,
- *   columns?: number[], rewrite?: number, rewriter?: number]} PackedValue
+ *   columns?: number[], rewrite?: number, rewriter?: number]} PackedValue A result has no columns, and has its `delay`
+ *   in place of a source.
  * @typedef {[name: number, caller: number | null, parameters: number[]]} PackedCall In both, the rows of the same turn
  *   count from -1 downward.
  *
@@ -41,6 +43,7 @@
  * @property {CodeRow} [source] The row that has written, sent or saved it.
  * @property {number[]} columns Where each mention on its line begins and ends.
  * @property {boolean} isResult True if the row sets or returns it.
+ * @property {number} delay The number of further rows that run before a result is known.
  * @property {string} [rewrite] The sentence about a later write of the same value.
  * @property {CodeRow} [rewriter]
  *
@@ -131,17 +134,22 @@ const readCode = (run, packed) => {
   for (const row of rows.toReversed()) if (run.eventOf(row.after)?.kind === "call" && !row.turn.isCopy) running.set(row.after, row);
   for (const event of run.events) if (!BOOKKEEPING.has(event.kind)) running.get(event.number)?.turn.events.push(event);
 
+  const first = rows[packed.start ?? -1];
   return {
     files, rows, turns, omission: packed.omission, origins: packed.origins,
-    start: rows[packed.start ?? -1],
+    // Without a mark of its own, the page opens at the report's line, if that is in the same turn.
+    start: (!packed.is_marked && first?.turn.rows.find(({ file, line }) => `${run.header.place}:`.startsWith(`${file.path}:${line}:`))) || first,
+    /** @type {(at: number) => boolean} */
+    mayLack: (at) => at <= (packed.omission?.from ?? -1) || at >= (packed.omission?.to ?? Infinity),
     isMarked: packed.is_marked,
     /** @type {(row: CodeRow) => CodeValue[]} */
     valuesOf: (row) => row.shape.slice(8).map((shape, position) => {
       /** @type {PackedValue} */
-      const [label, tree, predicate, field, source, columns = [], rewrite, rewriter] = shapes[shape];
+      const [label, tree, predicate, field, source, columns, rewrite, rewriter] = shapes[shape];
       return {
         id: `${row.number}.${position}`, row, tree: treeOf([label, tree]), predicate: texts[predicate], field: packed.fields[field ?? -1],
-        source: linked(row.base, source), columns, isResult: source === undefined, rewrite: texts[rewrite ?? -1], rewriter: linked(row.base, rewriter),
+        ...(columns ? { source: linked(row.base, source), columns, isResult: false, delay: 0 } : { columns: [], isResult: true, delay: source ?? 0 }),
+        rewrite: texts[rewrite ?? -1], rewriter: linked(row.base, rewriter),
       };
     }),
     /** @type {(field: PackedCode["fields"][0]) => { row: CodeRow, text: string }[]} */

@@ -124,7 +124,7 @@ const turnFinderSection = (subject) => {
     const at = Math.round(Number(time.value) * 1e6) + 10 ** (6 - digits) - 1;
     const own = turns.filter(({ node }) => node === nodes[server.selectedIndex]);
     select({ row: (own.findLast(({ rows }) => rows[0].at <= at) ?? own[0]).rows[0].number });
-    if (code.omission && at < code.omission.at) showNotice(`${time.value} s is in the omitted part of the run. This is the nearest turn that the page has.`);
+    if (code.mayLack(at)) showNotice(`${time.value} s is in the omitted part of the run. This is the nearest turn that the page has.`);
   };
   const button = Object.assign(html("button", "", "Show"), { id: "turn-show" });
   button.addEventListener("click", find);

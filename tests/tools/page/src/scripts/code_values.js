@@ -19,7 +19,7 @@ const literalCode = (text) => html("code", "", text);
 const treeElement = (tree, path, name = html("code", "key", tree.key)) => {
   const parts = tree.parts();
   const isCut = parts.length === 0 && /^\.\.|\.\.$/.test(tree.text);
-  const content = [tree.key && name, literalCode(tree.text), isCut && html("small", "", "cut")];
+  const content = [tree.key && name, " ", literalCode(tree.text), isCut && html("small", "", "cut")];
   if (parts.length === 0) return htmlWith("p", "", ...content);
   const details = /** @type {HTMLDetailsElement} */ (htmlWith("details", "", htmlWith("summary", "", ...content)));
   details.append(...parts.map((part, position) => treeElement(part, `${path} ${part.key || position}`)));
@@ -45,7 +45,8 @@ const valueElement = ({ link }, value, remark) => {
  */
 const earlierValues = (code, row) => {
   const rows = row.turn.rows.filter(({ call, number }) => call === row.call && number <= row.number).slice(-EARLIER_ROWS_MAX);
-  const latest = new Map(rows.flatMap(code.valuesOf).map((value) => [value.tree.key, value]));
+  const known = rows.flatMap(code.valuesOf).filter((value) => value.row === row || value.row.number + value.delay < row.number);
+  const latest = new Map(known.map((value) => [value.tree.key, value]));
   return [...latest.values()].filter((value) => value.row !== row).sort((one, other) => other.row.number - one.row.number);
 };
 
@@ -64,12 +65,14 @@ const showValues = (subject, row, sender) => {
   const values = row ? code.valuesOf(row).map((value) => valueElement(subject, value)) : [];
   const earlier = row ? earlierValues(code, row).map((value) => valueElement(subject, value, `line ${value.row.line}`)) : [];
   const parameters = row?.call.parameters().map((tree) => treeElement(tree, tree.key)) ?? [];
+  const inline = document.querySelector("#source .now .notes");
   const executions = row && link({ row: row.number, runs: `${row.file.number}.${row.line}` }, "executions");
   refill(elementOf("values"), [
     htmlWith("h3", "", row ? `Values at line ${row.line}` : "Values", executions),
     ...values,
     row && row.omitted > 0 && html("p", "values", `${row.omitted} more are left out.`),
-    row?.notes && htmlWith("p", "notes", new Text(row.notes)),
+    // The end of a long line may have no room for its notes.
+    row?.notes && inline && inline.scrollWidth > inline.clientWidth && htmlWith("p", "notes", new Text(row.notes)),
     parameters.length > 0 && html("h3", "", "Arguments"),
     ...parameters,
     earlier.length > 0 && html("h3", "", "Earlier in this call"),

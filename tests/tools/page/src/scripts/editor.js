@@ -6,13 +6,16 @@ const EDITOR_MARGIN = 60;
 
 /**
  * Chooses the execution of each line whose values are shown: the last one up to `selected`, or else the first one after it.
+ * In a loop, the lines below the selected one prefer the execution that comes next.
  * @type {(reaction: CodeRow[], selected: CodeRow, file: SourceFile) => Map<number, { row: CodeRow, isAhead: boolean }>}
  */
 const shownExecutions = (reaction, selected, file) => {
   const shown = new Map();
   const position = reaction.indexOf(selected);
   reaction.forEach((row, at) => {
-    if (row.file === file && (at <= position || !shown.has(row.line))) shown.set(row.line, { row, isAhead: at > position });
+    const known = shown.get(row.line);
+    const isBelow = row.call === selected.call && row.line > selected.line && !known?.isAhead;
+    if (row.file === file && (at <= position || !known || isBelow)) shown.set(row.line, { row, isAhead: at > position });
   });
   return shown;
 };
@@ -48,6 +51,7 @@ const editorOf = (run, code, select) => {
   // The files of the first reaction come first, and those in which nothing ran come last.
   const first = new Set(code.start && stepping.reactionOf(code.start).map((row) => row.file));
   const rankOf = (/** @type {SourceFile} */ other) => (first.has(other) ? 0 : other.counts.some(Boolean) ? 1 : 2);
+  if (code.omission) elementOf("sharing").append(` ${code.omission.sentence}`);
   elementOf("tabs").append(...code.files.toSorted((one, other) => rankOf(one) - rankOf(other)).map(({ number }) => tabs[number]));
 
   /** @type {(shown: SourceFile, line: number, label?: string) => void} */
@@ -158,7 +162,7 @@ const editorOf = (run, code, select) => {
 /** @type {(subject: CodeSubject, row?: CodeRow) => string} */
 const turnHeading = (subject, row) => {
   const { code, chosen, event } = subject;
-  const absence = code.omission && event.at <= code.omission.at ? "This page has no code for this event." : "None of your code runs at this event.";
+  const absence = code.mayLack(event.at) ? "This page has no code for this event." : "None of your code runs at this event.";
   if (!row) return absence;
   const isSpawner = chosen.row === undefined && row === code.spawnerOf(event) && !code.rowAt(event) && !isFailure(subject);
   return isSpawner ? `Its thread was spawned by ${row.turn.heading}` : row.turn.heading;

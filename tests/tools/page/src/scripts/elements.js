@@ -63,7 +63,7 @@ const openDialog = (id) => {
 
 /**
  * Replaces the content of a pane. If a part of it had the focus, the keyboard does not lose its place.
- * @type {(pane: HTMLElement, content: (Node | string | false | undefined)[]) => void}
+ * @type {(pane: HTMLElement, content: (Node | string | false | null | undefined)[]) => void}
  */
 const refill = (pane, content) => {
   const focused = pane.contains(document.activeElement) ? document.activeElement : null;

@@ -132,7 +132,7 @@ const start = () => {
     among: (events, by) => choose.event((by > 0 ? events.find(({ number }) => number > chosen.event) : events.findLast(({ number }) => number < chosen.event))?.number),
   };
   showLabLook(run);
-  const showStory = storyOf(run, choose, code);
+  const showStory = storyOf(run, choose);
   const showEvents = eventsOf(run, choose);
   const showWhatIf = whatIfOf(run);
   const showFollowed = followMenuOf(run, (first) => follow(first));

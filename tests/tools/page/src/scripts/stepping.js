@@ -19,7 +19,7 @@ const steppingOf = (run, code) => {
   const beside = (turns, turn, by) => {
     const other = turns?.[turns.indexOf(turn) + by];
     // In the omitted part of a run, the next turn on the page need not be the next one that ran.
-    const isInOmittedPart = other && code.omission && Math.min(turn.rows[0].at, other.rows[0].at) < code.omission.at;
+    const isInOmittedPart = other && [turn, other].some(({ rows }) => code.mayLack(rows[0].at));
     return isInOmittedPart && keyOf(other) !== keyOf(turn) ? undefined : other;
   };
 

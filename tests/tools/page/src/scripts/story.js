@@ -11,7 +11,7 @@ const copyText = async (element, text, button) => {
   }, 1500);
 };
 
-const storyOf = (run, choose, code) => {
+const storyOf = (run, choose) => {
   const { header } = run;
   const { story } = header;
   const put = (id, text) => document.getElementById(id).replaceChildren(...prose(text).filter(Boolean));
@@ -26,13 +26,13 @@ const storyOf = (run, choose, code) => {
   document.getElementById("headline").classList.toggle("long", story.headline.length > 60);
   const lacksViews = serverGroupsOf(run).some(({ is_raft }) => is_raft) && run.events.length > 0 && !run.events.some(({ kind }) => kind === "boot" || kind === "state");
   document.getElementById("banner").classList.toggle("error", Boolean(header.error || header.ends_at));
-  const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `Before ${momentOf(run, header.whole_from_us)} s, this long run shows only ${document.body.classList.contains("no-raft") ? "the lab's own events" : "elections"} and faults${run.hasNamedGroups ? " inside the groups" : ""}`, header.ends_at && `The file is unreadable starting at ${header.ends_at}`, lacksViews && "No server has published a view, so the page has no roles and no logs", code?.omission?.sentence];
+  const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `Before ${momentOf(run, header.whole_from_us)} s, this long run shows only ${document.body.classList.contains("no-raft") ? "the lab's own events" : "elections"} and faults${run.hasNamedGroups ? " inside the groups" : ""}`, header.ends_at && `The file is unreadable starting at ${header.ends_at}`, lacksViews && "No server has published a view, so the page has no roles and no logs"];
   put("banner", missing.filter(Boolean).map((sentence) => sentence.replace(/\.?$/, ".")).join(" "));
   // A line does not end within an option.
   document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/ (?=--)/).flatMap((part) => [Object.assign(html("span"), { textContent: part }), " "]));
   // The states are above the diagram already, and with facts, the headline says what the first line does.
   const states = run.events.findLast((event) => event.kind === "violation")?.finding?.servers ?? [];
-  const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line) && !story.headline.includes(line) && !(story.hint && line.startsWith("guess: ")));
+  const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line) && !story.headline.includes(line.replace(/ at [\d.]+s\b/g, "")) && !(story.hint && line.startsWith("guess: ")));
   put("details", story.lock_orders ? "" : [...details, ...story.beside ?? []].join("\n"));
   document.getElementById("open-report").hidden = !header.report;
   document.getElementById("open-report").addEventListener("click", () => openDialog("report"));
