@@ -25,6 +25,8 @@ pub(crate) struct Source {
     /// The types that the file defines, without the name of their crate.
     pub(crate) types: Vec<TypeDefinition>,
     pub(crate) forms: Forms,
+    /// The bytes of each token outside attributes, in order.
+    pub(crate) tokens: Vec<Range<usize>>,
     edits: Vec<Edit>,
     /// Each line without its indentation and its trailing comment.
     lines: Vec<String>,
@@ -105,13 +107,14 @@ impl Source {
     /// Parses the `text` of the file with this position, and places its probes. Returns `None` if it cannot be parsed.
     pub(crate) fn new(position: usize, path: &str, text: &str) -> Option<Self> {
         let text = text.trim_start_matches('\u{feff}');
-        let insertion::Placed { probes, types, forms, edits, lines } = insertion::place(position, text)?;
+        let insertion::Placed { probes, types, forms, tokens, edits, lines } = insertion::place(position, text)?;
         Some(Self {
             path: path.to_owned(),
             text: text.to_owned(),
             probes,
             types,
             forms,
+            tokens,
             edits,
             lines,
             dropped: BTreeSet::new(),

@@ -59,6 +59,7 @@ pub(crate) struct Placed {
     pub(crate) types: Vec<TypeDefinition>,
     pub(crate) forms: Forms,
     /// The edits, in the order of the text.
+    pub(crate) tokens: Vec<Range<usize>>,
     pub(crate) edits: Vec<Edit>,
     /// Each line without its indentation and its trailing comment.
     pub(crate) lines: Vec<String>,
@@ -79,7 +80,14 @@ pub(crate) fn place(position: usize, text: &str) -> Option<Placed> {
     // The sort is stable, so edits at the same position stay nested as they were made.
     inserter.edits.sort_by_key(|edit| edit.replaced.start);
     let Inserter { tokens, probes, types, edits, .. } = inserter;
-    Some(Placed { lines: tokens.trimmed_lines(text), forms: Forms::of(&file), probes, types, edits })
+    Some(Placed {
+        lines: tokens.trimmed_lines(text),
+        tokens: tokens.all,
+        forms: Forms::of(&file),
+        probes,
+        types,
+        edits,
+    })
 }
 
 /// Walks through a file in the order of its text.

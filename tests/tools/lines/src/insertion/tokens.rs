@@ -7,7 +7,7 @@ use proc_macro2::{Delimiter, Span, TokenStream, TokenTree};
 #[derive(Default)]
 pub(super) struct Tokens {
     /// The bytes of each token outside attributes, in order.
-    all: Vec<Range<usize>>,
+    pub(super) all: Vec<Range<usize>>,
     /// The identifiers and literals, in order. Punctuation and `else` do not make a line worth showing.
     words: Vec<Word>,
     /// For each line, the byte position at which its last token ends, or 0.

@@ -1,13 +1,14 @@
-//! Computes the syntax colors of a source file, with the lexer that also places the probes.
+//! Computes the syntax colors of a source file, from the tokens that `proc_macro2` has found for the probes.
 
-use std::ops::Range;
+use std::collections::HashMap;
 
-use proc_macro2::{TokenStream, TokenTree};
+use crate::source::Source;
 
 /// The page's `scripts/code.js` names these in the same order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Color {
     Plain,
+    /// Attributes have this color too.
     Comment,
     Keyword,
     Type,
@@ -15,55 +16,47 @@ enum Color {
     Function,
 }
 
-/// Divides `text` into stretches of one color. Returns the length of each in UTF-16 units, followed by its color.
-pub(super) fn of(text: &str) -> Vec<usize> {
-    let Ok(tokens) = text.parse() else { return vec![text.encode_utf16().count(), Color::Plain as usize] };
-    // The lexer skips only comments and white space.
-    let mut colors = vec![Color::Comment; text.len()];
-    paint(text, tokens, &mut colors);
-    let mut stretches: Vec<(usize, Color)> = Vec::new();
-    for (position, letter) in text.char_indices() {
-        match stretches.last_mut() {
-            Some((length, color)) if *color == colors[position] || letter.is_whitespace() => {
-                *length += letter.len_utf16();
-            }
-            _ => stretches.push((letter.len_utf16(), colors[position])),
-        }
-    }
-    stretches.into_iter().flat_map(|(length, color)| [length, color as usize]).collect()
-}
+/// Remembers for each word whether it is a keyword.
+#[derive(Default)]
+pub(super) struct Painter<'s>(HashMap<&'s str, bool>);
 
-fn paint(text: &str, tokens: TokenStream, colors: &mut [Color]) {
-    let mut is_lifetime = false;
-    for token in tokens {
-        let bytes = token.span().byte_range();
-        // A doc comment becomes the tokens of an attribute.
-        if ["//", "/*"].iter().any(|opening| text[bytes.clone()].starts_with(opening)) {
-            continue;
-        }
-        match &token {
-            TokenTree::Group(group) => {
-                colors[group.span_open().byte_range()].fill(Color::Plain);
-                colors[group.span_close().byte_range()].fill(Color::Plain);
-                paint(text, group.stream(), colors);
+impl<'s> Painter<'s> {
+    /// Divides a file into stretches of one color. Returns the length of each in UTF-16 units, followed by its color.
+    pub(super) fn colors(&mut self, Source { text, tokens, .. }: &'s Source) -> Vec<usize> {
+        let mut stretches = Vec::new();
+        let mut add = |part: &str, color: Color| {
+            let length = if part.is_ascii() { part.len() } else { part.encode_utf16().count() };
+            match &mut stretches[..] {
+                [.., known, last] if *last == color as usize || part.trim().is_empty() => *known += length,
+                _ if length > 0 => stretches.extend([length, color as usize]),
+                _ => {}
             }
-            TokenTree::Ident(_) if !is_lifetime => colors[bytes.clone()].fill(color_of_word(text, bytes, &token)),
-            TokenTree::Literal(_) => colors[bytes].fill(Color::Literal),
-            TokenTree::Ident(_) | TokenTree::Punct(_) => colors[bytes].fill(Color::Plain),
+        };
+        let mut end = 0;
+        for token in tokens {
+            add(&text[end..token.start], Color::Comment);
+            add(&text[token.clone()], self.color_of(&text[..token.start], &text[token.clone()], &text[token.end..]));
+            end = token.end;
         }
-        is_lifetime = matches!(token, TokenTree::Punct(mark) if mark.as_char() == '\'');
+        add(&text[end..], Color::Comment);
+        stretches
     }
-}
 
-fn color_of_word(text: &str, bytes: Range<usize>, word: &TokenTree) -> Color {
-    if &text[bytes.clone()] != "_" && syn::parse2::<syn::Ident>(word.clone().into()).is_err() {
-        Color::Keyword
-    } else if text[bytes.start..].starts_with(char::is_uppercase) {
-        Color::Type
-    } else if ["(", "!(", "![", "! {"].iter().any(|opening| text[bytes.end..].starts_with(opening)) {
-        Color::Function
-    } else {
-        Color::Plain
+    fn color_of(&mut self, before: &str, token: &'s str, after: &str) -> Color {
+        let is_word = token.starts_with(char::is_alphabetic);
+        if token.starts_with(|it: char| it.is_ascii_digit()) || token.len() > 1 && token.contains(['"', '\'']) {
+            Color::Literal
+        } else if !is_word || before.ends_with('\'') {
+            Color::Plain
+        } else if *self.0.entry(token).or_insert_with(|| syn::parse_str::<syn::Ident>(token).is_err()) {
+            Color::Keyword
+        } else if token.starts_with(char::is_uppercase) {
+            Color::Type
+        } else if ["(", "!(", "![", "! {"].iter().any(|opening| after.starts_with(opening)) {
+            Color::Function
+        } else {
+            Color::Plain
+        }
     }
 }
 
@@ -75,22 +68,23 @@ mod tests {
     #[test]
     fn each_stretch_has_the_color_of_its_tokens() {
         let expected = [
-            ("/// A \"doc\" \u{1f980}\r\n", Comment),
+            ("/// A \"doc\" \u{1f980}\r\n#[inline]\n", Comment),
             ("fn ", Keyword),
             ("f", Function),
             ("(_: &'static ", Plain),
             ("Log", Type),
-            (") { ", Plain),
-            ("/* if /* 2 */ */ ", Comment),
+            (") {", Plain),
+            (" /* if /* 2 */ */ ", Comment),
             ("note", Function),
             ("!(", Plain),
             ("r#\"// é\n\"#", Literal),
             (", r#if / ", Plain),
             ("'\"'", Literal),
-            (") } ", Plain),
-            ("// end", Comment),
+            (") }", Plain),
+            (" // end", Comment),
         ];
-        let text = String::from_iter(expected.map(|(part, _)| part));
-        assert_eq!(of(&text), expected.map(|(part, color)| [part.encode_utf16().count(), color as usize]).concat());
+        let source = Source::new(0, "lib.rs", &String::from_iter(expected.map(|(part, _)| part))).unwrap();
+        let stretches = expected.map(|(part, color)| [part.encode_utf16().count(), color as usize]);
+        assert_eq!(Painter::default().colors(&source), stretches.concat());
     }
 }

@@ -2,22 +2,23 @@
 
 use serde_json::{Value, json};
 
-use super::colors;
+use super::colors::Painter;
 use crate::probe::Kind;
 use crate::source::{Source, Sources};
 
 /// `reached` has the number of hits of each probe in the whole run.
 pub(super) fn pack(sources: &Sources, reached: &[Vec<u64>]) -> Vec<Value> {
-    let pack = |(file, hits): (&Source, &Vec<u64>)| {
+    let mut painter = Painter::default();
+    let files = sources.0.iter().zip(reached).map(|(file, hits)| {
         json!({
             "name": sources.short_name(file),
             "path": file.path,
             "text": file.text,
-            "colors": colors::of(&file.text),
+            "colors": painter.colors(file),
             "counts": counts(file, hits),
         })
-    };
-    sources.0.iter().zip(reached).map(pack).collect()
+    });
+    files.collect()
 }
 
 /// Says for each line how often its first statement has begun, unless it has none with a probe.
