@@ -116,7 +116,7 @@ fn links_lead_somewhere() {
 
 #[test]
 fn the_manual_is_short() {
-    for (whose, files, limit) in [("the repository", &repository(), 85_000), ("a starter", starter("").files(), 55_000)]
+    for (whose, files, limit) in [("the repository", &repository(), 82_000), ("a starter", starter("").files(), 55_000)]
     {
         let mut pages = pages_in(files);
         pages.remove(Path::new(CHANGELOG));
