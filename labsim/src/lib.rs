@@ -219,13 +219,14 @@ pub mod watch;
 
 pub use base::config::Config;
 pub use base::failure::{Failure, FailureKind, ThreadStack};
-pub use base::outcome::{Outcome, Trace, TraceStep};
+pub use base::outcome::Outcome;
 pub use base::scheduler::{Preemption, Scheduler};
 #[doc(hidden)]
 pub use base::stack_traces::{missing_lines_note, set_provided_code};
 #[doc(hidden)]
 pub use base::text;
 pub use base::tolerance_rules::{LeftBehind, Rules};
+pub use base::trace::{ExplainedSwitch, Stop, ThreadAt, Trace, TraceStep, TracedDecision, TurnEnd};
 #[doc(hidden)]
 pub use base::{load, shared_sort, test_command};
 #[doc(hidden)]

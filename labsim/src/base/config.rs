@@ -73,9 +73,11 @@ pub struct Config {
     pub stacks: bool,
     /// The maximum number of messages in any simulated channel, bounded or not. Exceeding it fails the run.
     pub channel_limit: usize,
-    /// If true, the outcome includes a trace of all thread switches, so that two runs can be compared in detail. The
-    /// trace uses 32 bytes per switch.
+    /// If true, the outcome includes a trace of all thread switches, which does not change the run. The trace uses
+    /// 64 bytes per switch.
     pub trace: bool,
+    /// The number of a switch, counted from 1, for which the trace also lists the ready threads and the wanted locks.
+    pub explained_switch: Option<u64>,
     /// If true, the run records its events and their causes (see [`record`](mod@crate::record)). Recording costs time
     /// and memory, but does not change the run. A run on OS threads records nothing.
     pub record: bool,
@@ -109,6 +111,7 @@ impl Config {
             stacks: false,
             channel_limit: 1_000_000,
             trace: false,
+            explained_switch: None,
             record: false,
             record_limit: 200_000,
         }

@@ -120,6 +120,8 @@ pub struct Kept {
     pub kinds: BTreeSet<Kind>,
     /// Individual events, such as one lost message, that the replay keeps in addition to those covered by `kinds`.
     pub names: BTreeSet<Name>,
+    /// One event that the replay omits, even if `kinds` or `names` covers it. A saved run does not store it.
+    pub omitted: Option<Name>,
     /// A salt that changes the numbers that nodes draw from [`rand`](crate::rand), and therefore their random timeouts.
     /// A salt of 0 leaves the numbers unchanged. Unlike a fault, a timeout cannot be removed, so the shrinker tries
     /// several salts instead. If the upper 32 bits are not 0, they also change the scheduler's choices.
@@ -137,7 +139,7 @@ impl Kept {
 
     /// Returns true if the replay keeps the random event `name`.
     pub fn has(&self, name: Name) -> bool {
-        self.kinds.contains(&name.kind()) || self.names.contains(&name)
+        self.omitted != Some(name) && (self.kinds.contains(&name.kind()) || self.names.contains(&name))
     }
 }
 

@@ -24,4 +24,5 @@ pub mod test_command;
 pub mod text;
 pub(crate) mod thread_hazards;
 pub(crate) mod tolerance_rules;
+pub(crate) mod trace;
 pub(crate) mod unwinding;

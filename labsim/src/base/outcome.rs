@@ -1,8 +1,7 @@
 //! Defines `Outcome`: the result of a simulation run, with its statistics and logs.
 
 use std::any::Any;
-use std::borrow::Cow;
-use std::panic::{AssertUnwindSafe, Location, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +10,7 @@ use parking_lot::Mutex;
 use super::event::Record;
 use super::failure::Failure;
 use super::note::Note;
+use super::trace::Trace;
 
 /// The result of a simulation run, with its statistics and logs.
 #[derive(Debug)]
@@ -84,35 +84,4 @@ impl<T: Send + 'static> Outcome<T> {
             record: outcome.record,
         }
     }
-}
-
-/// A run's thread switches, which can be used to compare two runs of the same seed.
-#[derive(Clone, Default, PartialEq, Eq, Debug)]
-pub struct Trace {
-    /// The thread switches, in order.
-    pub steps: Vec<TraceStep>,
-    /// The names of the threads, in the order in which they were started.
-    pub threads: Vec<Cow<'static, str>>,
-}
-
-impl Trace {
-    /// Returns the name of a thread by its number. Threads are numbered from 1, in the order in which they were
-    /// started.
-    pub fn name(&self, number: u32) -> &str {
-        let at = (number as usize).checked_sub(1);
-        at.and_then(|at| self.threads.get(at)).map_or("unknown", |name| name)
-    }
-}
-
-/// A single thread switch.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct TraceStep {
-    /// The hash of the run up to this thread switch. Comparing these hashes shows where two runs diverge.
-    pub hash: u64,
-    /// The virtual time of the switch, in nanoseconds.
-    pub nanos: u64,
-    /// The number of the resumed thread. Threads are numbered from 1, in the order in which they were started.
-    pub thread: u32,
-    /// The source location where the thread resumes, or where it was spawned.
-    pub place: &'static Location<'static>,
 }

@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 use super::shrinking::{Program, is_reproducible};
 use crate::base::failure::{Failure, ThreadStack};
 use crate::base::node_clock::{Seconds, nanos};
-use crate::base::outcome::{Outcome, TraceStep};
+use crate::base::outcome::Outcome;
 use crate::base::std_use_hints::hints_near;
 use crate::base::test_command::cargo_test;
+use crate::base::trace::TurnEnd;
 use crate::decision::{Decision, Kept, Taken};
 use crate::shrink::RunFile;
 use crate::sync::is_refused_reset;
@@ -18,7 +19,7 @@ use crate::sync::is_refused_reset;
 /// How many of the most recent thread switches a report shows.
 const TURNS_SHOWN: usize = 12;
 
-/// A failed run is rerun with tracing only if it has at most this many operations, because a trace uses 32 bytes per
+/// A failed run is rerun with tracing only if it has at most this many operations, because a trace uses 64 bytes per
 /// thread switch.
 const TRACED_STEPS_MAX: u64 = 1_000_000;
 
@@ -190,32 +191,15 @@ pub(super) fn warn_if_labsim_unused(last: &Outcome<()>, has_used_objects: bool) 
 }
 
 /// Formats the last few thread switches of a run. Each line shows where the thread resumed and why it stopped.
-pub(super) fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
+pub(super) fn turns(Outcome { trace, .. }: &Outcome<()>) -> String {
     let mut text = String::new();
     for (at, turn) in trace.steps.iter().enumerate().skip(trace.steps.len().saturating_sub(TURNS_SHOWN)) {
-        let is_same_thread = |other: &&TraceStep| other.thread == turn.thread;
-        let from = if trace.steps[..at].iter().any(|other| is_same_thread(&other)) {
-            format!("resumes at {}", turn.place)
-        } else {
-            "begins".to_owned()
-        };
-
-        // The trace does not say why a turn ended, so look at the events that were recorded during the turn.
-        let during = turn.nanos..trace.steps.get(at + 1).map_or(u64::MAX, |next| next.nanos);
-        let last_event = |kind| {
-            record.events.iter().rfind(|event| event.kind == kind && during.contains(&nanos(event.at.as_nanos())))
-        };
-        let to = match (
-            last_event("preempt").and_then(|event| event.text_of("place")),
-            trace.steps[at + 1..].iter().find(is_same_thread),
-        ) {
-            (Some(place), _) if last_event("preempt").is_some_and(|event| event.field("time_slice").is_some()) => {
-                format!(" and runs until its time slice ends at {place}")
-            }
-            (Some(place), _) => format!(" and is preempted at {place}"),
-            (None, Some(next)) => format!(" and waits at {}", next.place),
-            (None, None) if last_event("thread_end").is_some() => " and ends".to_owned(),
-            (None, None) => " (its last turn)".to_owned(),
+        let has_begun = trace.steps[..at].iter().any(|other| other.thread == turn.thread);
+        let from = if has_begun { format!("resumes at {}", turn.place) } else { "begins".to_owned() };
+        let to = match turn.end {
+            Some(TurnEnd::Stops(stop, place)) => format!(" and {stop} at {place}"),
+            Some(TurnEnd::Ends) => " and ends".to_owned(),
+            None => " (its last turn)".to_owned(),
         };
         let _ = writeln!(text, "  {} `{}` {from}{to}", Seconds(turn.nanos), trace.name(turn.thread));
     }

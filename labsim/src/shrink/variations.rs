@@ -80,6 +80,6 @@ impl RunFile {
     fn widened(&self, kinds: impl IntoIterator<Item = Kind>, variant: u64) -> Kept {
         let kinds = BTreeSet::from_iter(self.kept.kinds.iter().copied().chain(kinds));
         let names = self.kept.names.iter().copied().filter(|name| !kinds.contains(&name.kind())).collect();
-        Kept { kinds, names, variant }
+        Kept { kinds, names, variant, omitted: None }
     }
 }

@@ -230,7 +230,7 @@ impl Core {
         let mut outcome = self.detectors.watchdog.take_outcome(fate, None)?;
         outcome.timer_events = self.clock.timer_events();
         outcome.threads = self.threads.try_borrow().map_or(0, |table| table.threads_spawned.into());
-        outcome.trace = self.recording.take_trace();
+        outcome.trace = self.recording.tracer.take();
         outcome.cpu = self.ending.cpu_start.elapsed() + self.detectors.watchdog.nested_cpu();
         if let Err(failure) = &mut outcome.result {
             self.detectors.stacks.add_to(failure);

@@ -9,11 +9,12 @@ use std::ops::ControlFlow;
 use super::core::Core;
 use super::detectors::Checkpoint;
 use super::random_streams::Draws;
-use super::strategies::Strategy;
 use super::strategies::delays::DelayBudget;
+use super::strategies::{NewRank, Strategy};
 use super::thread_table::ThreadTable;
 use crate::base::decision::Kind;
 use crate::base::ids::CallSite;
+use crate::base::trace::Stop;
 
 /// The number of preemption points between checks of the run's limits. The busy-loop detector takes its samples during
 /// these checks, so the number is prime in order to spread the samples over all lines of a loop.
@@ -140,7 +141,7 @@ impl Core {
             self.suspend();
         }
         if let Some(rank) = self.rank_after_time_slice() {
-            self.preempt(rank, true, place);
+            self.preempt(rank, Stop::TimeSlice, place);
         }
     }
 
@@ -152,10 +153,11 @@ impl Core {
     }
 
     /// Returns a rank just behind the first ready thread, if any, once the running thread has used up its time slice.
-    fn rank_after_time_slice(&self) -> Option<u64> {
+    fn rank_after_time_slice(&self) -> Option<NewRank> {
         let ready = &self.threads.borrow().ready;
         let lowest_rank = ready.lowest_rank()?;
-        ready.strategy.is_time_slice_over(self.now() - self.running.turn_start()).then(|| lowest_rank + 1)
+        let turn_length = self.now() - self.running.turn_start();
+        ready.strategy.is_time_slice_over(turn_length).then(|| NewRank::new(lowest_rank + 1))
     }
 
     /// Gives the scheduler the chance to preempt the running thread at this preemption point, or to put it to sleep for
@@ -181,20 +183,18 @@ impl Core {
 
     /// Preempts the running thread, unless shrinking has removed this preemption from the run.
     #[inline(never)] // Most points do not get here, and should not pay for this function's stack frame.
-    fn preempt_if_kept(&self, rank: u64, with_lock: bool, place: CallSite) {
+    fn preempt_if_kept(&self, rank: NewRank, with_lock: bool, place: CallSite) {
         let text = || format!("is preempted at {place}{}", if with_lock { ", with the lock held" } else { "" });
         let is_kept = self.decide_for_thread(Kind::Preemption, with_lock, text);
         if is_kept {
-            self.preempt(rank, false, place);
+            self.preempt(rank, Stop::Preempted, place);
         }
     }
 
     #[inline]
-    fn preempt(&self, rank: u64, by_time_slice: bool, place: CallSite) {
+    fn preempt(&self, NewRank { rank, decided_at }: NewRank, stop: Stop, place: CallSite) {
         self.requeue_with_rank(&mut self.threads.borrow_mut(), rank, place);
-        if self.config.record {
-            self.record_preemption(by_time_slice, place);
-        }
+        self.note_preemption(stop, decided_at, place);
         self.suspend();
     }
 

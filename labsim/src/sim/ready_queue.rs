@@ -39,6 +39,12 @@ impl ReadyQueue {
         Some((self.heap.peek()?.0 >> 32) as u64)
     }
 
+    /// Lists the rank and the slot of each thread, in the order in which they would run.
+    pub(super) fn in_order(&self) -> impl Iterator<Item = (u64, u32)> {
+        let mut rest = self.heap.clone();
+        std::iter::from_fn(move || rest.pop()).map(|Reverse(entry)| ((entry >> 32) as u64, entry as u32))
+    }
+
     /// Keeps only the threads whose slots satisfy `is_kept`.
     pub(super) fn retain(&mut self, is_kept: impl Fn(u32) -> bool) {
         self.heap.retain(|entry| is_kept(entry.0 as u32));

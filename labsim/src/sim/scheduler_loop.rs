@@ -8,11 +8,13 @@
 
 use std::cell::RefMut;
 use std::ops::ControlFlow;
+use std::panic::Location;
 
 use super::core::Core;
 use super::detectors::Checkpoint;
 use super::spawn::NewThread;
 use super::thread_table::ThreadTable;
+use crate::base::ids::CallSite;
 
 impl Core {
     /// Runs the whole simulation, with `body` as its main thread.
@@ -28,19 +30,19 @@ impl Core {
             // 1. Count one operation, and stop if the run has exceeded a limit.
             self.count_and_check_limits()?;
 
-            let slot = loop {
+            let (slot, picked_at) = loop {
                 // 2. Wake the threads whose timers have expired.
                 self.expire_due_timers();
 
                 let mut table = self.threads.borrow_mut();
                 match table.ready.pop(self.now()) {
-                    // 3. Run the ready thread with the lowest rank.
-                    Some(slot) => break slot,
+                    // 3. Run the ready thread with the lowest rank. The location is for `lab why --switch`.
+                    Some(slot) => break (slot, Location::caller()),
                     // 4. If no thread is ready, advance the clock to the next timer and go back to step 2.
                     None => self.advance_to_next_timer(table)?,
                 }
             };
-            let has_exited = self.run_thread(slot)?;
+            let has_exited = self.run_thread(slot, picked_at)?;
 
             // 5. End the run if something has failed or the main thread has returned.
             if has_exited && main_slot == Some(slot) {
@@ -63,9 +65,9 @@ impl Core {
 
     /// Runs the thread in `slot` until it blocks, exits or is preempted. Returns `Continue(true)` if it exited.
     #[inline]
-    fn run_thread(&self, slot: u32) -> ControlFlow<(), bool> {
+    fn run_thread(&self, slot: u32, picked_at: CallSite) -> ControlFlow<(), bool> {
         self.run_detectors(Checkpoint::Running { slot, place: None })?;
-        ControlFlow::Continue(self.switch_to(slot))
+        ControlFlow::Continue(self.switch_to(slot, picked_at))
     }
 
     /// Advances the clock to the next timer. If there is none, no thread can ever run again, so the run ends.

@@ -46,11 +46,18 @@ impl Core {
         if !is_kept || self.ending.is_over() {
             return is_kept;
         }
-        let decision = (self.config.record && decisions.kept.names.contains(&name)).then(|| {
+        let is_named = self.config.record && decisions.kept.names.contains(&name);
+        let is_traced = self.config.record && self.config.trace;
+        let decision = (is_named || is_traced).then(|| {
             let text = text().replace(char::is_control, " ").trim().to_owned();
-            let fields = vec![("name", name.to_string().into()), ("text", text.clone().into())];
-            self.emit(Class::Milestone, "decision", Causes::Aside, fields);
             Decision { name, at: Duration::from_micros(self.now() / 1000), text }
+        });
+        if let Some(decision) = decision.as_ref().filter(|_| is_traced) {
+            self.trace_decision(decision.clone(), is_named);
+        }
+        let decision = decision.filter(|_| is_named).inspect(|decision| {
+            let fields = vec![("name", name.to_string().into()), ("text", decision.text.clone().into())];
+            self.emit(Class::Milestone, "decision", Causes::Aside, fields);
         });
         let Taken { counts, names, story, .. } = &mut *decisions.taken.lock();
         let count = counts.entry(name.kind()).or_default();

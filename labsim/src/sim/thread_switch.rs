@@ -75,12 +75,13 @@ impl RunningThread {
 }
 
 impl Core {
-    /// Runs the thread in `slot` until it blocks, exits or is preempted. Returns true if it exited.
+    /// Runs the thread in `slot` until it blocks, exits or is preempted. Returns true if it exited. `picked_at`
+    /// is the line that has chosen the thread.
     #[inline(always)]
-    pub(super) fn switch_to(&self, slot: u32) -> bool {
+    pub(super) fn switch_to(&self, slot: u32, picked_at: CallSite) -> bool {
         self.mix((u64::from(slot) << 48) ^ self.now());
         if self.config.trace {
-            self.trace_switch(slot);
+            self.trace_switch(slot, picked_at);
         }
         self.running.set_slot(slot);
         self.running.turn_start.set(self.now());

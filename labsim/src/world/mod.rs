@@ -25,8 +25,9 @@ use crate::base::decision::{Kept, Taken};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::{CallSite, Incarnation, NodeId};
 use crate::base::note::Note;
-use crate::base::outcome::{Outcome, Trace};
+use crate::base::outcome::Outcome;
 use crate::base::random_stream::{Stream, scramble};
+use crate::base::trace::Trace;
 
 pub(crate) mod disk_contents;
 pub(crate) mod disk_image;

@@ -84,7 +84,7 @@ fn the_end_of_a_time_slice_is_not_called_a_preemption() {
         });
     }
     let text = printed("LAB_SEED", "");
-    assert!(text.contains("until its time slice ends at ") && !text.contains("is preempted"), "{text}");
+    assert!(text.contains("uses up its time slice at ") && !text.contains("is preempted"), "{text}");
 }
 
 #[cfg(target_os = "linux")]

@@ -28,7 +28,10 @@ decisions: 1
 fn version_1_is_read_as_any_editor_saves_it() {
     let expected: RunFile = VERSION_1.parse().unwrap();
     let name = Name(Kind::Fault, 0x4a0, 1);
-    assert_eq!(expected.kept, Kept { kinds: [Kind::Delay, Kind::LateStart].into(), names: [name].into(), variant: 4 });
+    assert_eq!(
+        expected.kept,
+        Kept { kinds: [Kind::Delay, Kind::LateStart].into(), names: [name].into(), variant: 4, omitted: None }
+    );
     assert_eq!(
         (
             expected.seed,
@@ -86,7 +89,7 @@ proptest! {
     ) {
         let (name, text) = (Name(Kind::all().nth(kind).unwrap(), owner, index), text.trim().to_owned());
         let story = vec![Decision { name, at: Duration::from_micros(micros), text: text.clone() }];
-        let kept = Kept { kinds: Kind::all().take(kind).collect(), names: [name].into(), variant };
+        let kept = Kept { kinds: Kind::all().take(kind).collect(), names: [name].into(), variant, omitted: None };
         let file = RunFile { test: text.clone(), breaks: text, seed, hash, kept, story, neighbour: Some(name), ..RunFile::default() };
         let commented = RunFile { comments: vec![(Duration::ZERO, "one\nseed: 3".to_owned())], ..file.clone() };
         prop_assert_eq!(commented.to_string().parse(), Ok(file));

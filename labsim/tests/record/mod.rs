@@ -10,11 +10,13 @@
 //! | `dropped_events.rs` | dropping, amending and serializing events |
 //! | `value_flow.rs` | the events that reports use to trace a value |
 //! | `section_probe.rs` | the samples that reports use to find a statement |
+//! | `switches.rs` | the trace of thread switches, and their explanations |
 
 mod builtin_events;
 mod causes;
 mod dropped_events;
 mod section_probe;
+mod switches;
 mod value_flow;
 
 use labsim::channel::bounded;

@@ -105,7 +105,7 @@ impl Core {
         for waiter in to_wake {
             let is_woken = self.threads.borrow_mut().wake_to_check(waiter);
             if is_woken {
-                self.switch_to(waiter.slot);
+                self.switch_to(waiter.slot, std::panic::Location::caller());
             }
             if self.ending.is_over() {
                 return true;

@@ -164,7 +164,7 @@ impl Core {
     }
 
     #[cold]
-    pub(in crate::sim) fn record_preemption(&self, by_time_slice: bool, place: CallSite) {
+    pub(super) fn record_preemption(&self, by_time_slice: bool, place: CallSite) {
         let mut fields = vec![("place", self.recorded_place(place))];
         fields.extend(by_time_slice.then_some(("time_slice", true.into())));
         self.emit(Class::Detail, "preempt", Causes::Aside, fields);

@@ -3,12 +3,14 @@
 //! The clock advances during the delay, so timers can expire while the thread is in the middle of its work.
 
 use std::cell::Cell;
+use std::panic::Location;
 use std::time::Duration;
 
 use crate::base::decision::Kind;
 use crate::base::ids::CallSite;
 use crate::base::node_clock::{millis, nanos};
 use crate::base::scheduler::Scheduler;
+use crate::base::trace::Stop;
 use crate::sim::core::Core;
 use crate::world::Remark;
 
@@ -61,9 +63,7 @@ impl Core {
             let text = format!("`{name}` was delayed by {millis} ms at {place}, as Config::delay_limit allows");
             self.world.add_remark(Remark { text, is_about_a_delay: true });
         }
-        if self.config.record {
-            self.record_preemption(false, place);
-        }
+        self.note_preemption(Stop::Delayed, Location::caller(), place);
         self.sleep_in_world(delay, place);
     }
 }

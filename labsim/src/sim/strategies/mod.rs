@@ -16,11 +16,14 @@
 //! | `SelectiveWalk` | `selective_walk.rs` | Like `Walk`, but most preemptions happen at one kind of point |
 //! | `Delays` | `delays.rs` | Like `Operations`, but a thread may also be put to sleep |
 
+use std::panic::Location;
+
 use self::priorities::Priority;
 use self::rounds::Rounds;
 use self::walk::Weight;
 use super::preemption::Point;
 use super::random_streams::Draws;
+use crate::base::ids::CallSite;
 use crate::base::scheduler::{Preemption, Scheduler};
 
 pub(super) mod delays;
@@ -36,6 +39,22 @@ mod walk;
 pub(super) struct SchedulingState {
     priority: Priority,
     weight: Weight,
+}
+
+/// The new rank of a thread that is preempted.
+#[derive(Clone, Copy)]
+pub(super) struct NewRank {
+    pub(super) rank: u64,
+    /// The line that has decided to preempt the thread, which `lab why --switch` shows.
+    pub(super) decided_at: CallSite,
+}
+
+impl NewRank {
+    #[inline(always)]
+    #[track_caller]
+    pub(super) fn new(rank: u64) -> Self {
+        Self { rank, decided_at: Location::caller() }
+    }
 }
 
 /// Assigns ranks by dispatching to the strategy that the run uses.
@@ -82,7 +101,7 @@ impl Strategy {
         lowest_rank: Option<u64>,
         thread: &mut SchedulingState,
         draws: &mut Draws,
-    ) -> Option<u64> {
+    ) -> Option<NewRank> {
         match self.scheduler {
             Scheduler::Rate(_) | Scheduler::Operations | Scheduler::Delays(_) => {
                 self.rerank(lowest_rank?, thread, draws)
@@ -103,10 +122,10 @@ impl Strategy {
 
     /// Draws a new rank for the running thread, and returns it if the first ready thread has a lower one.
     #[inline(always)]
-    fn rerank(&mut self, lowest_rank: u64, thread: &mut SchedulingState, draws: &mut Draws) -> Option<u64> {
+    fn rerank(&mut self, lowest_rank: u64, thread: &mut SchedulingState, draws: &mut Draws) -> Option<NewRank> {
         let rank = self.rank(thread, draws);
         self.running_rank = rank.min(lowest_rank);
-        (lowest_rank < rank).then_some(rank)
+        (lowest_rank < rank).then_some(NewRank::new(rank))
     }
 
     /// Returns the rank for a thread that yields. Under `Priorities`, the thread is demoted so that others can run.
@@ -119,6 +138,10 @@ impl Strategy {
     /// Returns true if a thread that has been running for `nanos` must give way to a ready thread.
     pub(super) fn is_time_slice_over(&self, nanos: u64) -> bool {
         nanos > 2 * self.rounds.length() && self.scheduler != Scheduler::Rate(Preemption::Never)
+    }
+
+    pub(super) fn running_rank(&self) -> u64 {
+        self.running_rank
     }
 
     #[inline]

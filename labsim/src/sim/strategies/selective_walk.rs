@@ -1,5 +1,6 @@
 //! `Scheduler::SelectiveWalk` (SURW): applies `walk.rs` at one kind of point and rarely preempts at the other kinds.
 
+use super::NewRank;
 use super::uniform::exponential;
 use crate::sim::preemption::Point;
 use crate::sim::random_streams::Draws;
@@ -14,7 +15,7 @@ pub(super) fn select(draws: &mut Draws) -> Point {
 
 /// Occasionally preempts the running thread by returning a rank behind that of the first ready thread.
 #[inline(always)]
-pub(super) fn at_unselected_point(lowest_rank: u64, draws: &mut Draws) -> Option<u64> {
+pub(super) fn at_unselected_point(lowest_rank: u64, draws: &mut Draws) -> Option<NewRank> {
     let is_preempted = draws.below(PREEMPT_ONE_IN) == 0;
-    is_preempted.then(|| lowest_rank + exponential(draws))
+    is_preempted.then(|| NewRank::new(lowest_rank + exponential(draws)))
 }

@@ -30,6 +30,11 @@ const theNeighbourIsMarked = async (page) => {
   assert.match(await text(page, "#again"), /^cargo lab replay planted.run/);
 };
 
+const aCitedPreemptionIsExplained = async (page) => {
+  await page.locator("#neighbour").click();
+  assert.match(await text(page, "#inspector .of-switch"), /^Switch (\d+).* is preempted .*strategy .*lowest rank.*--switch \1 --without/s);
+};
+
 const theBannerSays = (cause) => async (page) => {
   assert.match(await text(page, "#banner"), cause);
   for (const key of ["n", "+", "ArrowRight", "End", "/"]) await press(page, key);
@@ -103,8 +108,8 @@ const aMessageSaysWhatTheNetworkDid = async (page, file, address) => {
   assert.match(await text(page, "#inspector"), /some links are cut.*lost: the link from S\d to S\d is cut\b/);
   assert.match(await text(page, "#inspector .of-stages"), /^Call \d+.* calls .*link: the (request|reply) is lost, because .*call\.rs:\d+.*returns Lost.*The handler/s);
   await press(page, "i");
-  assert.match(await text(page, "#what-if-help"), /^This message is lost because the link from S\d to S\d is cut\b[^.]*\. That is not a random loss/);
-  assert.equal(await page.locator("#what-if-lines").isVisible(), false);
+  assert.match(await text(page, "#what-if-help"), /^This message is lost because the link from S\d to S\d is cut\b[^.]*\. This command/);
+  assert.match(await text(page, "#what-if-lines"), /^cargo lab why \S.* --call \d+ --without loss$/);
 };
 
 const eventsAreFilteredAndEntriesNamed = async (page) => {
@@ -170,18 +175,16 @@ const aShrunkRunOffersTheWholeRun = async (page) => {
   assert.equal(await page.locator("#fate").isVisible(), false);
   // The scenario drops the first message, and the saved run lists that decision.
   for (const key of ["Escape", "ArrowRight", "i"]) await press(page, key);
-  assert.match(await text(page, "#what-if-help"), /scenario.*To see the run without this loss/);
+  assert.match(await text(page, "#what-if-help"), /scenario.*repeats the run without/);
 };
 
-// `call_commands.rs` has found that the message arrives once the decision with this name is deleted.
-const aShrunkRunOffersItsFileWithoutALoss = async (page, file, address) => {
-  const { event, name } = JSON.parse(fs.readFileSync(new URL(address.replace(/html$/, "json"))));
+// `without_commands.rs` has found that the message arrives with these arguments.
+const aLossOffersItsCommand = async (page, file, address) => {
+  const { event, command } = JSON.parse(fs.readFileSync(new URL(address.replace(/html$/, "json"))));
   await page.goto(`${address}#event=${event}&heartbeats`);
   await page.locator("#ask").click();
-  assert.match(await text(page, "#what-if-help"), /drops 10% of all messages\. To see the run without this loss/);
-  const saved = await page.evaluate(() => readRun(JSON.parse(document.getElementById("run").textContent)).header.run);
-  const offered = new Set((await text(page, "#what-if-lines")).split("\n"));
-  assert.deepEqual(saved.split("\n").filter((line) => !offered.has(line)).map((line) => /\[(.*)\]$/.exec(line)?.[1]), [name]);
+  assert.match(await text(page, "#what-if-help"), /drops 10% of all messages\. This command repeats the run without/);
+  assert.equal(await text(page, "#what-if-lines"), `cargo lab ${command}`);
 };
 
 const labelsDescribeTheArrowsBesideThem = async (page) => {
@@ -245,7 +248,7 @@ const uses = [
   ...["test", "own", "swarm", "clients"].map((name) => [`red/what-if-${name}.html`, aMessageOffersItsLines]),
   ["red/what-if-markup.html", theLinesOfAFileStayText],
   ["red/what-if-shrunk.html", aShrunkRunOffersTheWholeRun],
-  ["red/what-if-loss.html", aShrunkRunOffersItsFileWithoutALoss],
+  ["red/what-if-loss.html", aLossOffersItsCommand],
   ["backup_2b.html", labelsDescribeTheArrowsBesideThem],
   ["red/what-if-own.html", aPauseIsDrawn],
   ["red/warning.html", aWarningIsMarked],
@@ -256,6 +259,7 @@ const uses = [
   ["red/deadlock.html", twoOrdersOfLocksAreDrawn],
   ["red/repetitions.html", aStallIsMarked],
   ["red/smaller.html", theNeighbourIsMarked],
+  ["red/preempted.html", aCitedPreemptionIsExplained],
   ["red/newer.html", theBannerSays(/version 9/)],
   ["red/damaged.html", theBannerSays(/line 31/)],
   ["initial_election_2a.html", theAddressKeepsTheView],

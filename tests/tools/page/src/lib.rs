@@ -26,7 +26,7 @@
 //! | `scripts/editor.js`, `source_lines.js`, `code_search.js` | Show and search the source files |
 //! | `scripts/code_values.js` | Shows the call stack and the selected line's values |
 //! | `scripts/causes.js` | Finds an event's causes and effects |
-//! | `scripts/what_if.js` | Generates a file that drops, delays or restores a message |
+//! | `scripts/what_if.js` | Offers a file that changes a message's fate, or a command that removes its fault |
 //! | `scripts/tracks.js`, `timers.js`, `flights.js` | Track nodes, links, election timers and messages for the player |
 //! | `scripts/pace.js`, `seats.js` | Decide when the player shows each event and where it draws each node |
 //! | `scripts/scene.js`, `stage.js`, `roster.js` | Compute a player frame, and render its SVG and the list of servers |

@@ -14,6 +14,7 @@
 //! | | `stall` | Finds what is blocked, what repeats and what is silent while a run makes no progress |
 //! | | `time` | Follows the life of a log entry, and measures where a slow run's time went |
 //! | | `rpcs` | Follows each RPC from its request to its result |
+//! | | `switches` | Lists and explains the scheduler's thread switches |
 //! | | `explain` | Explains deadlocks, timeouts, timers, traffic and panics |
 //! | | `overview` | Describes a run as a whole: its faults, its servers and its highlights |
 //! | Choice | `choice.rs` | Chooses what a report says, from the candidates that the analyses return |
@@ -44,6 +45,7 @@ mod overview;
 mod rpcs;
 mod stall;
 mod story;
+mod switches;
 #[cfg(test)]
 mod tests;
 mod time;
@@ -59,9 +61,10 @@ pub use self::mark::{Dispatcher, Mark, MarkKind};
 pub use self::overview::diagram_labels::labelled;
 pub use self::overview::fault_summary::{between_faults, repairs};
 pub use self::overview::run_divergence::{diff, first_effect};
-pub use self::rpcs::{explain_call, write_calls};
+pub use self::rpcs::{CallFault, FaultKind, explain_call, faults_of_call, result_of_call, write_calls};
 use self::story::step;
 pub use self::story::{Fact, Field, LockOrder, NamedLock, Relation, Step, Story, stepped};
+pub use self::switches::{explain_preemptions, explain_switch, preemption_before, write_switches};
 pub use self::time::{TimeAccount, explain_entry};
 pub use self::turns::Turns;
 pub use self::view_field::ViewField;

@@ -1,11 +1,8 @@
 //! Tests the commands that follow RPCs: `lab replay --log`, its filters, and `lab why --call`.
 
-use std::fs;
-
 use course::cli_testing::Cli;
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::html_pages::failure_path;
 use super::lab_command::solution;
 use super::project_file;
 
@@ -168,41 +165,13 @@ fn a_pause_and_a_late_thread_account_for_their_time() {
     lab.run("why adversary_2c --seed 1 --call 20").prints(&["the handler starts; the server takes 30 ms to start"]);
 }
 
-#[test]
-#[ignore = "takes more than a second"]
-fn deleting_the_decision_of_a_loss_from_a_saved_run_changes_its_call() {
-    // Write a saved run whose only faults are the random losses of the first four requests on each link.
-    let links = (0..5_u64).flat_map(|from| (0..5).map(move |to| from << 32 | 1 << 28 | to));
-    let decisions = links.flat_map(|link| (0..4).map(move |nth| format!("0.1 a loss [loss {link:x} {nth}]\n")));
-    let header = "labsim run, version 1\ntest: unreliable_agree_2c\nseed: 1\nall: scenario size operation pause\n";
-    let saved = header.to_owned() + &String::from_iter(decisions);
-    let lab = solution();
-    lab.write("shrunk.run", &saved);
-    let events = lab.run("replay shrunk.run --ndjson - --html page.html").json();
-    let loss = events.iter().rfind(|event| event["kind"] == "loss").unwrap();
-    let name = events
-        .iter()
-        .filter_map(|event| event["fields"]["name"].as_str())
-        .rfind(|name| name.starts_with("loss"))
-        .unwrap();
-
-    lab.write("what-if.run", saved.replace(&format!("0.1 a loss [{name}]\n"), ""));
-    let why = |file| lab.run(&format!("why {file} --call {}", loss["fields"]["call"]));
-    why("shrunk.run").prints(&["the request is lost"]);
-    why("what-if.run").prints(&["The handler ran once."]);
-
-    // The browser tests use these files to check that the page suggests deleting the same decision.
-    fs::write(failure_path("what-if-loss.html"), lab.read("page.html")).unwrap();
-    fs::write(failure_path("what-if-loss.json"), json!({"event": loss["causes"][0], "name": name}).to_string())
-        .unwrap();
-}
-
 /// Each `console` block of these pages is a command and its output, in which `..` stands for any text.
 #[test]
 fn the_manual_shows_what_the_commands_print() {
     let lab = solution();
     lab.write(SCENARIO, project_file(SCENARIO));
-    let pages = ["labrpc/README.md", "labrpc/docs/exercises.md", "raft/docs/debugging.md"].map(project_file);
+    let pages = ["labrpc/README.md", "labrpc/docs/exercises.md", "labsim/docs/scheduler.md", "raft/docs/debugging.md"]
+        .map(project_file);
     let blocks = Vec::from_iter(pages.iter().flat_map(|page| page.split("```console\n$ cargo lab ").skip(1)));
     assert!(blocks.len() >= 5);
     for block in blocks {

@@ -70,6 +70,7 @@ mod stale_read_example;
 mod stall_stories;
 mod starter;
 mod std_hints;
+mod switch_commands;
 mod term_histories;
 mod test_descriptions;
 mod testbed;
@@ -79,6 +80,7 @@ mod unstripped_macros;
 mod user_files;
 mod warnings_and_strictness;
 mod what_if_lines;
+mod without_commands;
 mod workspace_update;
 
 use std::path::Path;

@@ -14,10 +14,11 @@ use super::starter::{starter, text};
 const PAGE: &str = "labrpc/docs/exercises.md";
 const SEEDS: u64 = 50;
 
-/// Returns the first code block in this language from the section of an exercise.
+/// Returns the first code block in this language from an exercise. A `text` block is in its answer.
 fn block(page: &str, number: usize, language: &str) -> String {
-    let section = page.split("\n## ").find(|section| section.contains(&format!("--example exercises -- {number}\n")));
-    let (_, rest) = section.expect("the page has the command").split_once(&format!("```{language}\n")).unwrap();
+    assert!(page.contains(&format!("--example exercises -- {number}\n")));
+    let heading = if language == "text" { format!("\n### Answer {number}\n") } else { format!("\n## {number}. ") };
+    let (_, rest) = page.split_once(&heading).unwrap().1.split_once(&format!("```{language}\n")).unwrap();
     rest.split_once("```").unwrap().0.to_owned()
 }
 
@@ -32,6 +33,19 @@ fn a_starter_contains_the_code_that_the_page_shows() {
     for number in 1..=5 {
         let body = block(&text(&starter, PAGE), number, "rust,ignore");
         assert!(source.contains(&format!("{{\n{body}}}")), "exercise {number}");
+    }
+}
+
+/// A terminal shows what a browser folds, so the answers have a section of their own.
+#[test]
+fn answers_come_after_all_questions() {
+    for page in [PAGE, "labsim/docs/scheduler.md"] {
+        let text = fs::read_to_string(root().join(page)).unwrap();
+        let (questions, answers) = text.split_once("\n## Answers\n").unwrap();
+        assert!(
+            !questions.contains("<details>") && !questions.contains("# Answer") && !answers.contains("\n## "),
+            "{page}"
+        );
     }
 }
 

@@ -5,6 +5,7 @@
 use labsim::decision::{Kept, Kind, Name, Taken};
 use labsim::rand::Stream;
 use labsim::shrink::RunFile;
+use labsim::sync::{Arc, Mutex};
 use runner::report::write_run_page;
 use runner::run::{Job, Run, Saved, Search, Setting, ShrinkBudget};
 use runner::worker;
@@ -110,6 +111,33 @@ fn a_flexible_test_loses_its_rounds_and_servers() {
     let (report, record) = saved.record(Job::new(planted, 1));
     assert_eq!(report.run.stats.servers, 3);
     let mut page = std::fs::File::create(super::html_pages::failure_path("smaller.html")).unwrap();
+    write_run_page(&report, &record, &mut page).unwrap();
+}
+
+/// This test also writes an HTML page for the browser tests.
+#[test]
+fn the_preemption_that_a_story_cites_is_explained() {
+    let planted = test(Setup::reliable(3), |lab| {
+        let counter = Arc::new(Mutex::new(0));
+        let adders = ["first", "second"].map(|name| {
+            let counter = Arc::clone(&counter);
+            labsim::thread::spawn(name, move || {
+                for _ in 0..5 {
+                    let seen = *counter.lock();
+                    (0..10).for_each(|_| drop(counter.lock()));
+                    *counter.lock() = seen + 1;
+                }
+            })
+        });
+        adders.into_iter().for_each(|adder| adder.join().unwrap());
+        lab.expect(*counter.lock() == 10, "Persistent", String::new);
+    });
+    let (report, record) = smallest(planted).record(Job::new(planted, 1));
+    let cited = record.event(report.story.as_ref().unwrap().neighbour.as_ref().unwrap().event).unwrap();
+    let explanation = cited.text_of("explanation").unwrap();
+    assert!(explanation.starts_with(&format!("switch {}, ", cited.number_of("switch").unwrap())), "{explanation}");
+    assert!(["is preempted (", "`first`", "`second`"].iter().all(|part| explanation.contains(part)), "{explanation}");
+    let mut page = std::fs::File::create(super::html_pages::failure_path("preempted.html")).unwrap();
     write_run_page(&report, &record, &mut page).unwrap();
 }
 

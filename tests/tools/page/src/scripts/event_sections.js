@@ -93,6 +93,16 @@ const commandElement = (id, text) => {
   return htmlWith("p", "again", command, copy);
 };
 
+/**
+ * The lines of `lab why --switch`, for a preemption that the story cites.
+ * @type {Section}
+ */
+const switchSection = ({ run, event }) => {
+  if (!event.explanation) return [];
+  const command = `${run.header.rerun.replace("lab replay", "lab why")} --switch ${event.switch} --without`;
+  return [html("h3", "", `Switch ${event.switch}`), html("pre", "", event.explanation.replaceAll("`", "")), commandElement("without", command)];
+};
+
 /** @type {Section} */
 const recordSection = ({ run, chosen, event }) => {
   const fields = htmlWith("details", "", html("summary", "", `The fields of event ${event.number}`), pairList([["kind", event.kind], ...fieldsOf(event)].map(([name, value]) => [name, literalCode(value)])));

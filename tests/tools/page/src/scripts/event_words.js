@@ -4,7 +4,7 @@
 /** The fields that only the page's own scripts read. */
 const INNER_FIELDS = new Set([
   "number", "at", "node", "thread", "kind", "causes", "digests", "finding", "label", "labels", "joins", "sentence", "life", "conclusion", "reason",
-  "section_end", "receipt", "is_replaced",
+  "section_end", "receipt", "is_replaced", "explanation",
 ]);
 
 const CONTENTS_MAX = 100;

@@ -24,6 +24,7 @@
 const eventSections = () => ({
   heading: headingSection,
   message: messageSection,
+  switch: switchSection,
   handler: handlerSection,
   source: sourceSection,
   causes: causesSection,

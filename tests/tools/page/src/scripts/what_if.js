@@ -1,5 +1,5 @@
-// "What if?": the scenario file that repeats the run and drops, delays or duplicates one of its messages, or the saved
-// run in which a lost message is not lost.
+// "What if?": the scenario file that repeats the run and drops, delays or duplicates one of its messages, or the
+// command that repeats it without a message's loss, delay or duplicate.
 
 // The moment at which a message leaves, in the words of a scenario file. Undefined if no file can name the message.
 const momentOfMessage = (run, { from, to, method, leg, nth }) => {
@@ -13,24 +13,38 @@ const momentOfMessage = (run, { from, to, method, leg, nth }) => {
 // The flag with which the run was made, if it changes what fails.
 const flagOf = (run) => / --(strict|harm)\S*$/.exec(run.header.rerun)?.[0] ?? "";
 
-// What the dialog says about a message that is lost. Only a saved run can leave out a single random loss.
-const offerForLoss = (run, loss) => {
+// The shortest time in transit, in microseconds, for which the dialog offers to remove a delay.
+const DELAY_MIN = 1000;
+
+// The command that repeats the run without a `fault` of the message's call.
+const commandWithout = (run, { sent }, fault) => `${run.header.rerun.replace("lab replay", "lab why")} --call ${sent.call} --without ${fault}`;
+
+// What the dialog says about a message that is lost.
+const offerForLoss = (run, message) => {
+  const [loss] = message.losses;
   const cause = `This message is lost because ${reasonOf(loss)}.`;
-  const saved = run.header.run?.split("\n") ?? [];
-  const kept = saved.filter((line) => !line.endsWith(`[${loss.decision}]`));
-  if (kept.length < saved.length) {
-    const command = `cargo lab replay what-if.run${flagOf(run)} --open`;
-    return { help: `${cause} To see the run without this loss, save these lines as what-if.run and run \`${command}\`.`, lines: kept.join("\n") };
-  }
-  const isRandom = loss.why === "lost" && ["link", "rules", undefined].includes(loss.by);
-  if (!isRandom) return { help: `${cause} That is not a random loss, so there is none to undo.` };
-  return { help: `${cause} A single loss can be undone only in a shrunk run that lists it, such as the one in a failed test's \`again\` command.` };
+  if (loss.why === "late" || loss.by === "handler") return { help: `${cause} No fault of the network or the test has dropped it.` };
+  return { help: `${cause} This command repeats the run without the decision behind that:`, lines: commandWithout(run, message, "loss") };
+};
+
+// A sentence that offers to remove what has happened to a message that arrives, if anything has.
+const offerForArrival = (run, message) => {
+  const [first, second] = message?.arrived ?? [];
+  const fault = second ? "duplicate" : first?.at - message?.sent.at >= DELAY_MIN && "delay";
+  return fault ? `To remove this call's ${fault}, run \`${commandWithout(run, message, fault)}\`. ` : "";
 };
 
 // What the dialog says about a message: a text, and the lines to copy if there are any.
 const offerOf = (run, message, fate) => {
+  if (!run.header.rerun) return offerOfScenario(run, message, fate);
+  if (message?.arrived.length === 0 && message.losses.length > 0) return offerForLoss(run, message);
+  const offer = offerOfScenario(run, message, fate);
+  return { ...offer, help: `${offerForArrival(run, message)}${offer.help}` };
+};
+
+// The scenario file that gives the message another fate, or the reason why there is none.
+const offerOfScenario = (run, message, fate) => {
   const { before, after, whole } = run.header.what_if ?? {};
-  if (message?.arrived.length === 0 && message.losses.length > 0) return offerForLoss(run, message.losses[0]);
   if (run.header.groups?.every((group) => !group.is_raft)) return { help: "Scenario files work only for Raft runs." };
   if (whole) return { help: "This run was shrunk, so its seed alone produces different messages. Open the original run and choose a message there:", lines: whole };
   if (before === undefined) return { help: "This recording has no message numbers. Record the run again with `cargo lab replay`." };
@@ -38,7 +52,7 @@ const offerOf = (run, message, fate) => {
   const moment = momentOfMessage(run, message.sent);
   if (!moment) return { help: "A scenario file cannot refer to this message. Choose another message." };
   return {
-    help: `Save these lines as what-if.scenario and run \`cargo lab replay what-if.scenario${flagOf(run)} --open\`. If your code is unchanged, the new run is identical to this one up to the selected message.`,
+    help: `For the fate above, save these lines as what-if.scenario and run \`cargo lab replay what-if.scenario${flagOf(run)} --open\`. If your code is unchanged, the new run is identical to this one up to the selected message.`,
     lines: `${before}when ${moment}: ${fate}\n${after}`,
     hasFate: true,
   };

@@ -12,7 +12,7 @@ use labsim::shrink::RunFile;
 use super::print;
 use super::run_selector::{RunSelector, SelectedRun};
 use super::strict_flag::StrictFlag;
-use crate::run::{ScenarioFile, parse_seed};
+use crate::run::{Outcome, Run, ScenarioFile, parse_seed};
 use grading::check::{Finding, RuleId};
 use grading::suites::Registry;
 use story::diff;
@@ -20,6 +20,8 @@ use story::events::read_ndjson;
 
 const USAGE: &str = "specify two runs, as in `cargo lab diff reelection_2a 3 4`, `cargo lab diff a.run 17` or \
                      `cargo lab diff a.run b.ndjson`";
+
+pub(super) const IDENTICAL: &str = "the runs have identical events\n";
 
 /// Show where two runs diverge. Exits with 0 if they are identical, or 1 if they differ.
 #[derive(Args)]
@@ -69,21 +71,21 @@ impl Diff {
             a.record.events.truncate(known);
             b.record.events.truncate(known);
         }
-        if a.record.dropped + b.record.dropped > 0 {
-            eprintln!(
-                "note: the run is too long to record in full, so the comparison of the early part covers only \
-                 elections and replies"
-            );
-        }
-        let difference = diff([&a.record, &b.record]);
-        print(&format!(
-            "A: {}\nB: {}\n{}",
-            a.title,
-            b.title,
-            difference.as_deref().unwrap_or("the runs have identical events\n")
-        ));
+        let difference = difference([&a.record, &b.record]);
+        print(&format!("A: {}\nB: {}\n{}", a.title, b.title, difference.as_deref().unwrap_or(IDENTICAL)));
         Ok(ExitCode::from(u8::from(difference.is_some())))
     }
+}
+
+/// Describes where two runs diverge, if they do.
+pub(super) fn difference(runs: [&Record; 2]) -> Option<String> {
+    if runs.iter().any(|run| run.dropped > 0) {
+        eprintln!(
+            "note: the run is too long to record in full, so the comparison of the early part covers only elections \
+             and replies"
+        );
+    }
+    diff(runs)
 }
 
 fn with_neighbour(file: &str, strict: StrictFlag, registry: &Registry) -> Result<[Side; 2], String> {
@@ -127,7 +129,7 @@ impl Side {
             eprintln!("note: {word} is compared only up to {why}");
         }
         let test = recorded.header.get("test").and_then(|test| test.as_str()).unwrap_or_default().to_owned();
-        let title = title(word, recorded.finding().as_ref());
+        let title = format!("{word} {}", passes_or_fails(recorded.finding().as_ref()));
         let mut record = recorded.record;
         // Both sides are cut to the same length, so only the events that are missing before the end count as dropped.
         record.dropped = record.events.last().map_or(0, |last| last.number - record.events.len() as u64);
@@ -140,16 +142,7 @@ impl Side {
         let record = record.ok_or_else(|| {
             format!("{name} did not terminate normally, so it was not recorded; see `cargo lab run {name}`")
         })?;
-        let title = if run.excused_wait().is_some() {
-            format!("{name}{remark} has no verdict")
-        } else if let (None, Some(warning)) = (run.finding(), run.warnings.first()) {
-            format!(
-                "{name}{remark} passes with warnings; use --strict={} to stop at the first one",
-                warning.definition()
-            )
-        } else {
-            title(&(name + remark), run.finding())
-        };
+        let title = format!("{name}{remark} {}", verdict(&run));
         // If the scenario file adds steps to a test, a seed given as the other run refers to the unmodified test.
         let case = run.job.case;
         let test = case.file.and_then(|file| file.script.test.clone()).unwrap_or_else(|| case.to_string());
@@ -157,9 +150,20 @@ impl Side {
     }
 }
 
-fn title(name: &str, broken: Option<&Finding>) -> String {
+/// Says how a run has ended, as a verb phrase.
+pub(super) fn verdict(run: &Run) -> String {
+    match (&run.outcome, run.warnings.first()) {
+        (Outcome::Excused(_) | Outcome::Unknown(_), _) => "has no verdict".to_owned(),
+        (Outcome::Passed, Some(warning)) => {
+            format!("passes with warnings; use --strict={} to stop at the first one", warning.definition())
+        }
+        _ => passes_or_fails(run.finding()),
+    }
+}
+
+fn passes_or_fails(broken: Option<&Finding>) -> String {
     match broken {
-        Some(broken) => format!("{name} fails with {}", broken.rule_id().map_or(broken.kind.name(), RuleId::as_str)),
-        None => format!("{name} passes"),
+        Some(broken) => format!("fails with {}", broken.rule_id().map_or(broken.kind.name(), RuleId::as_str)),
+        None => "passes".to_owned(),
     }
 }

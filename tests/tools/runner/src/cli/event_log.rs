@@ -6,10 +6,11 @@ use std::ops::Range;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use labsim::record::Record;
+use labsim::Trace;
+use labsim::record::{Event, Record};
 use story::events::{LogFilter, LogFormat, write_log};
 
-use crate::run::provided_code;
+use crate::run::{logger, provided_code};
 
 #[derive(Args)]
 pub(super) struct LogOptions {
@@ -23,6 +24,9 @@ pub(super) struct LogOptions {
     /// Log only the messages of these methods, such as RequestVote
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "log")]
     method: Vec<String>,
+    /// Log only the notes with these topics, such as vote. A `log` message has its level and its target, and a printed line has printed
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "log")]
+    topic: Vec<String>,
     /// Log only this period, in seconds, such as 1.5..2 or 3.. The format `calls` lists the calls that begin in it
     #[arg(long, value_name = "FROM..UNTIL", value_parser = period, allow_hyphen_values = true, requires = "log")]
     time: Option<Range<Duration>>,
@@ -30,13 +34,15 @@ pub(super) struct LogOptions {
 
 /// The format in which `--log` prints a run's events.
 #[derive(Clone, Copy, ValueEnum)]
-pub(super) enum Log {
+enum Log {
     /// Print each event's time in milliseconds, topic, server and text, as expected by MIT's log coloring scripts
     Dslogs,
     /// Print events in columns: number, seconds, node, kind, thread and text
     Short,
     /// Print one line for each RPC, with its result and its duration
     Calls,
+    /// Print one line for each thread switch: which thread runs next, and why the last one stopped
+    Threads,
 }
 
 impl LogOptions {
@@ -44,25 +50,39 @@ impl LogOptions {
         self.log.is_some()
     }
 
-    pub(super) fn print(&self, record: &Record) -> Result<(), String> {
+    /// Returns true if the log lists thread switches, which a file of recorded events does not contain.
+    pub(super) fn needs_trace(&self) -> bool {
+        matches!(self.log, Some(Log::Threads))
+    }
+
+    pub(super) fn print(&self, record: &Record, trace: &Trace) -> Result<(), String> {
         let Some(log) = self.log else { return Ok(()) };
-        log.print(record, &LogFilter::new(record, &self.server, &self.method, self.time.clone())?)
+        let mut shown = Cow::Borrowed(record);
+        if !matches!(log, Log::Calls) && record.events.iter().any(provided_code::is_hidden_note) {
+            shown.to_mut().events.retain(|event| !provided_code::is_hidden_note(event));
+        }
+        if matches!(log, Log::Calls) && !self.topic.is_empty() {
+            return Err("--topic selects notes, which `--log calls` does not list; use `--log short`".to_owned());
+        }
+        let filter = LogFilter::new(&shown, &self.server, &self.method, &self.topic, self.time.clone())?;
+        print_record(|out| match log {
+            Log::Dslogs => write_log(LogFormat::Dslogs, &shown, &filter, out),
+            Log::Short => write_log(LogFormat::Short, &shown, &filter, out),
+            Log::Calls => story::write_calls(&shown, &filter, out),
+            Log::Threads => story::write_switches(&shown, trace, &filter, out),
+        })
     }
 }
 
-impl Log {
-    pub(super) fn print(self, record: &Record, filter: &LogFilter) -> Result<(), String> {
-        let format = match self {
-            Self::Dslogs => LogFormat::Dslogs,
-            Self::Short => LogFormat::Short,
-            Self::Calls => return print_record(|out| story::write_calls(record, filter, out)),
-        };
-        let mut shown = Cow::Borrowed(record);
-        if record.events.iter().any(provided_code::is_hidden_note) {
-            shown.to_mut().events.retain(|event| !provided_code::is_hidden_note(event));
-        }
-        print_record(|out| write_log(format, &shown, filter, out))
-    }
+/// Prints the program's own printed lines and `log` messages.
+pub(super) fn print_own_output(record: &Record) -> Result<(), String> {
+    let is_own = |topic: &str| topic == labsim::note::PRINTED || logger::is_topic_of_record(topic);
+    let is_shown = |event: &&Event| {
+        event.kind == "note" && event.text_of("topic").is_some_and(is_own) && !provided_code::is_hidden_note(event)
+    };
+    let events = record.events.iter().filter(is_shown).cloned().collect();
+    let notes = Record { events, threads: record.threads.clone(), nodes: record.nodes.clone(), ..*record };
+    print_record(|out| write_log(LogFormat::Short, &notes, &LogFilter::default(), out))
 }
 
 /// Lets `write` print a run's events to standard output. A closed pipe is not an error.

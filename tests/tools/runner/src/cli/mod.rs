@@ -44,6 +44,7 @@ mod sweep;
 mod sweep_record;
 mod test_selector;
 mod unknown_command;
+mod without;
 
 use std::ffi::OsString;
 use std::io::{ErrorKind, IsTerminal, Write};

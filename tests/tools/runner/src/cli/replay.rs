@@ -8,22 +8,24 @@ use std::mem::ManuallyDrop;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 use guide::stub::Stub;
+use labsim::Trace;
 use labsim::record::Record;
 use plumbing::output_file::OutputFile;
 
-use super::event_log::{Log, LogOptions};
+use super::event_log::{LogOptions, print_own_output};
 use super::field::{self, Field};
 use super::lines::{self, PageOptions, Question};
 use super::outputs::{EVENTS, is_stdout_taken, page, show};
 use super::run_selector::RunSelector;
+use super::without::{self, Removed, Subject};
 use super::{exit_code, print};
 use crate::report::{self, Style};
 use crate::run::logger_detection::Logging;
-use crate::run::{Report, logger, variable};
+use crate::run::{Report, logger, once, variable};
 use grading::suites::Registry;
-use story::events::{LogFilter, Recorded, ViewField, read_ndjson};
+use story::events::{Recorded, ViewField, read_ndjson};
 
 /// Replay one run and record its events.
 #[derive(Args)]
@@ -46,8 +48,9 @@ pub(super) struct Replay {
     verbose: bool,
 }
 
-/// Replay a run and list the lines of your code that ran, or explain an RPC, a log entry or a field of a server's state.
+/// Replay a run and list the lines of your code that ran, or explain an RPC, a thread switch, a log entry or a field.
 #[derive(Args)]
+#[command(group(ArgGroup::new("decided").args(["call", "switch"])))]
 pub(super) struct Why {
     #[command(flatten)]
     run: RunSelector,
@@ -72,6 +75,13 @@ pub(super) struct Why {
     /// The number of the RPC to explain, as `replay --log calls` lists it
     #[arg(long, value_name = "NUMBER", conflicts_with_all = ["server", "field", "entry"], allow_negative_numbers = true)]
     call: Option<u64>,
+    /// The number of the thread switch to explain, as `replay --log threads` lists it
+    #[arg(long, value_name = "NUMBER", conflicts_with_all = ["lines", "at", "line", "server", "field", "entry"], allow_negative_numbers = true)]
+    switch: Option<u64>,
+    /// With --call or --switch, repeat the run without the decision behind it, compare the two runs and save the new one.
+    /// A call loses the first of these that it has, unless you choose one
+    #[arg(long, value_enum, value_name = "FAULT", num_args = 0..=1, requires = "decided", conflicts_with_all = ["lines", "at", "line", "server", "field", "entry"])]
+    without: Option<Option<Removed>>,
     /// The index of the log entry to follow from its submission until it is applied
     #[arg(long, value_name = "INDEX", conflicts_with = "field", allow_negative_numbers = true)]
     entry: Option<u64>,
@@ -87,7 +97,7 @@ pub(super) struct Why {
 impl Replay {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let is_shown = self.html.is_some() || self.open || self.log.is_requested();
-        if is_shown && self.ndjson.is_none() && self.run.is_record() {
+        if is_shown && self.ndjson.is_none() && !self.log.needs_trace() && self.run.is_record() {
             return self.draw();
         }
         let selected = self.run.choose(registry)?;
@@ -104,11 +114,12 @@ impl Replay {
             html.as_ref().map(|file| file.write(|to| report::write_run_page(&result, &record, to))),
         ];
         if is_stdout_taken {
-            let done = self.log.print(&record);
+            let trace = if self.log.needs_trace() { selected.trace_of(&result.run) } else { Ok(Trace::default()) };
+            let done = trace.and_then(|trace| self.log.print(&record, &trace));
             eprint!("{}", describe(&result, &record, Style::for_stderr(self.verbose)));
             done?;
         } else {
-            Log::Short.print(&own_output(&record), &LogFilter::default())?;
+            print_own_output(&record)?;
             print(&describe(&result, &record, Style::for_stdout(self.verbose)));
         }
         note_dropped_events(&record);
@@ -140,7 +151,7 @@ impl Replay {
             }
         }
         let recorded = recorded?;
-        self.log.print(&recorded.record)?;
+        self.log.print(&recorded.record, &Trace::default())?;
         Ok(exit_code(recorded.finding().map(|broken| broken.kind)))
     }
 }
@@ -168,10 +179,13 @@ impl Why {
         if self.lines || self.at.is_some() {
             return list(self.at.map(Question::At).or(self.call.map(Question::Call)).unwrap_or(Question::Failure));
         }
+        if self.switch.is_some() || self.without.is_some() {
+            return self.question_simulator(registry);
+        }
         if self.call.is_none() && self.entry.is_none() {
             return Err("pass --lines to list the code behind the failure, --line FILE:LINE to list a line's values, \
-                        --field NAME to list a field's writes, --call NUMBER to explain an RPC, or --entry INDEX to \
-                        follow a log entry"
+                        --field NAME to list a field's writes, --call NUMBER to explain an RPC, --switch NUMBER to \
+                        explain a thread switch, or --entry INDEX to follow a log entry"
                 .to_owned());
         }
         // Read the events from the file. Rerunning its seed in this build might give another run.
@@ -185,6 +199,23 @@ impl Why {
         print(&self.answer(&record, result.run.stats.servers)?);
         note_dropped_events(&record);
         Ok(exit(&result))
+    }
+
+    /// Explains a thread switch, or repeats the run without a decision.
+    fn question_simulator(&self, registry: &Registry) -> Result<ExitCode, String> {
+        let subject = match (self.switch, self.without.flatten()) {
+            (Some(_), Some(_)) => return Err("with --switch, --without takes no value".to_owned()),
+            (Some(switch), None) => Subject::Switch(switch),
+            (None, removed) => Subject::Call(self.call.unwrap_or_default(), removed),
+        };
+        let selected = self.run.choose(registry)?;
+        let (result, traced) = selected.traced(self.switch, self.without.is_some());
+        let Some((record, trace)) = traced else { return Ok(without_record(&result, false, false)) };
+        if let (Some(switch), None) = (self.switch, self.without) {
+            print(&story::explain_switch(&record, &trace, once::scheduler_of(selected.job), switch)?);
+            return Ok(exit(&result));
+        }
+        without::compare(&selected, (&result, &record, &trace), subject)
     }
 
     fn answer(&self, record: &Record, servers: usize) -> Result<String, String> {
@@ -224,13 +255,6 @@ fn read_record(path: &Path) -> Result<Recorded, String> {
     }
     note_dropped_events(&recorded.record);
     Ok(recorded)
-}
-
-/// Returns a copy of `record` that contains only the program's printed lines and `log` messages.
-fn own_output(record: &Record) -> Record {
-    let is_own = |topic: &str| topic == labsim::note::PRINTED || logger::is_topic_of_record(topic);
-    let notes = record.events.iter().filter(|event| event.kind == "note" && event.text_of("topic").is_some_and(is_own));
-    Record { events: notes.cloned().collect(), threads: record.threads.clone(), nodes: record.nodes.clone(), ..*record }
 }
 
 fn without_record(result: &Report, is_verbose: bool, is_stdout_taken: bool) -> ExitCode {

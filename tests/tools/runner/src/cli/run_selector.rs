@@ -6,6 +6,8 @@ use std::io::{BufReader, Read};
 use std::path::Path;
 
 use clap::{Args, FromArgMatches};
+use labsim::Trace;
+use labsim::decision::Kept;
 use labsim::record::Record;
 use labsim::shrink::{RunFile, Trial};
 
@@ -18,7 +20,7 @@ use crate::run::paths::page_name_of_run;
 use crate::run::printed_lines::with_printed_lines;
 use crate::run::record_budget::fewest_events;
 use crate::run::sources::digest;
-use crate::run::{Job, Pool, Report, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
+use crate::run::{Job, Pool, Report, Run, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
 use crate::worker;
 use grading::suites::Registry;
 use story::events::read_ndjson_header;
@@ -153,36 +155,73 @@ impl SelectedRun {
         self.saved.as_ref().map(|saved| Trial::whole(saved.file.kept.clone()))
     }
 
+    /// Returns the decisions that the run keeps.
+    pub(super) fn kept(&self) -> Kept {
+        self.saved.as_ref().map_or_else(Kept::all, |saved| saved.file.kept.clone())
+    }
+
     /// Like [`recorded`](Self::recorded), but records the run only once, and builds neither a story nor a page.
     pub(super) fn recorded_once(&self) -> (Report, Option<Record>) {
-        let prints = match self.try_out() {
-            Some(tried) if !tried.run.can_be_recorded() => return (tried, None),
-            Some(tried) => {
-                let events = fewest_events(&tried.run.stats);
-                if events > QUICK_EVENTS_MAX {
-                    eprintln!(
-                        "note: recording at least {events} events will take a while; to examine the run several \
-                         times, save it once with `replay --ndjson FILE`, and pass that file"
-                    );
-                }
-                !tried.run.output.is_empty()
-            }
-            None => false,
-        };
-        let trial = self.trial();
-        let record = || once::record_only(self.job, trial.as_ref());
-        let (run, record) = if prints { with_printed_lines(record) } else { record() };
-        (Report { saved: self.saved.clone(), ..run.into() }, Some(record))
+        let (run, record) = here_if_safe(self.try_out(), || once::record_only(self.job, self.trial().as_ref()));
+        (self.report_of(run), record)
+    }
+
+    /// Like [`recorded_once`](Self::recorded_once), but with the decisions of `trial`.
+    pub(super) fn recorded_with(&self, trial: &Trial) -> (Run, Option<Record>) {
+        let tried = self.try_out_with(Some(trial.clone())).map(Report::from);
+        here_if_safe(tried, || once::record_only(self.job, Some(trial)))
+    }
+
+    /// Like [`recorded_once`](Self::recorded_once), but also returns the thread switches, of which it explains `switch`.
+    pub(super) fn traced(&self, switch: Option<u64>, lists_decisions: bool) -> (Report, Option<(Record, Trace)>) {
+        let trial = if lists_decisions { Some(Trial::whole(self.kept())) } else { self.trial() };
+        let (run, traced) = here_if_safe(self.try_out(), || once::record_switches(self.job, trial.as_ref(), switch));
+        (self.report_of(run), traced)
+    }
+
+    /// Repeats `run`, which has been recorded in this process, and returns its thread switches.
+    pub(super) fn trace_of(&self, run: &Run) -> Result<Trace, String> {
+        let (again, traced) = self.traced(None, false);
+        let trace = traced.map(|(_, trace)| trace).filter(|_| again.run.is_same_as(run));
+        trace.ok_or_else(|| format!("the run did not repeat; see `cargo lab run {} --twice`", self.job))
+    }
+
+    fn report_of(&self, run: Run) -> Report {
+        Report { saved: self.saved.clone(), ..run.into() }
     }
 
     /// Executes the run in a worker process without recording it, to learn whether it is safe to run in this one.
     pub(super) fn try_out(&self) -> Option<Report> {
-        let mut pool = (!crate::run::submission::is_graded()).then(|| Pool::new(&Setting::of(1)))?;
-        let tried = Report { saved: self.saved.clone(), ..pool.try_out(self.job, self.trial())?.into() };
+        let tried = self.report_of(self.try_out_with(self.trial())?);
         latest_failure::record(&tried);
         known_failures::add(&tried);
         Some(tried)
     }
+
+    fn try_out_with(&self, trial: Option<Trial>) -> Option<Run> {
+        let mut pool = (!crate::run::submission::is_graded()).then(|| Pool::new(&Setting::of(1)))?;
+        pool.try_out(self.job, trial)
+    }
+}
+
+/// Calls `record`, unless the run that a worker has `tried` shows that it would hang or damage this process.
+fn here_if_safe<T>(tried: Option<Report>, record: impl FnOnce() -> (Run, T)) -> (Run, Option<T>) {
+    let prints = match tried {
+        Some(tried) if !tried.run.can_be_recorded() => return (tried.run, None),
+        Some(tried) => {
+            let events = fewest_events(&tried.run.stats);
+            if events > QUICK_EVENTS_MAX {
+                eprintln!(
+                    "note: recording at least {events} events will take a while; to examine the run several times, \
+                     save it once with `replay --ndjson FILE`, and pass that file"
+                );
+            }
+            !tried.run.output.is_empty()
+        }
+        None => false,
+    };
+    let (run, recorded) = if prints { with_printed_lines(record) } else { record() };
+    (run, Some(recorded))
 }
 
 /// Returns true if the file begins with a JSON object, as a file of recorded events does.

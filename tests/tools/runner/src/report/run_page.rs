@@ -19,7 +19,7 @@ use super::scenario::WhatIf;
 use super::source_excerpt::Excerpt;
 use crate::run::paths::page_of;
 use crate::run::sources::{digest, root};
-use crate::run::{Report, ScenarioFile, own_test, strictness, submission};
+use crate::run::{Outcome, Report, ScenarioFile, own_test, strictness, submission};
 use crate::units::micros;
 
 /// The maximum number of source lines that the page shows on each side of a marked line.
@@ -160,7 +160,11 @@ fn header(report: &Report, record: &Record) -> RunHeader {
         ..Header::default()
     };
     header.take(record, run.finding());
-    let story = report.story.clone().unwrap_or_else(|| Story::of_finding(record, header.servers, run.finding()));
+    let mut story = report.story.clone().unwrap_or_else(|| Story::of_finding(record, header.servers, run.finding()));
+    if report.lacks_fault_of_test() || matches!(run.outcome, Outcome::Excused(_)) {
+        header.verdict = "unknown";
+        "The test's checks depend on a fault that this run omits".clone_into(&mut story.headline);
+    }
     header.story = serde_json::to_value(story).expect("it has no maps");
     let groups = topology(record, header.servers).groups;
     RunHeader {

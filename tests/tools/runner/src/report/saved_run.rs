@@ -27,6 +27,9 @@ pub(crate) fn file_verdict_in(report: &Report, style: Style) -> String {
         };
     };
 
+    if report.lacks_fault_of_test() {
+        return format!("note: {path} does not fail, but {doubt}\n");
+    }
     let sweep = sweep_command(&report.run, style);
     let command = |path: &str| file_command(report.run.job, path, style);
     let tried = report.variations.as_ref().map(|tried| (tried.passed, tried.warning));
@@ -60,6 +63,9 @@ fn doubt(report: &Report, saved: &Saved) -> Option<String> {
         return Some(
             "the run has no verdict: the test timed out, possibly waiting for a fault that the file omits".into(),
         );
+    }
+    if report.lacks_fault_of_test() {
+        return Some(format!("the run has {}", Saved::NO_VERDICT));
     }
     if let Some(why) = saved.file.first_mismatch(&run.decisions.story) {
         return Some(format!("the run differs, and the file no longer matches the program: {why}"));

@@ -10,7 +10,7 @@ use grading::harness::{RunArtifacts, Setup, Watching};
 use grading::student::STUDENTS;
 use grading::suites::RunLimits;
 use grading::watch::FindingLog;
-use labsim::decision::Decider;
+use labsim::decision::{Decider, Kind};
 use labsim::load;
 use labsim::record::Record;
 use labsim::shrink::Trial;
@@ -92,8 +92,10 @@ pub(crate) fn record_at_most(
     size: RecordSize,
     focus: Option<Duration>,
 ) -> (Report, Record) {
-    let options = RunOptions { size, focus, ..RunOptions::recording(trial) };
-    let (run, _, mut record) = attempt(job, options);
+    // The story of a shrunk run may cite a preemption, which the page then explains.
+    let trace = trial.is_some_and(|trial| trial.kept.names.iter().any(|name| name.kind() == Kind::Preemption));
+    let options = RunOptions { size, focus, trace, ..RunOptions::recording(trial) };
+    let (run, trace, mut record) = attempt(job, options);
     let (mut story, mut mark, mut account) = explain(&run, &mut record);
 
     // A full record drops its oldest details, which may include the cause of a stall, and a long one lacks the latest
@@ -113,6 +115,7 @@ pub(crate) fn record_at_most(
     }
     let transcript = run.failure().map(|_| Transcript::of(&record));
     let statement = mark.as_mut().and_then(Statement::of_dispatched);
+    story::explain_preemptions(&mut record, &trace, scheduler_of(job));
     (Report { story, mark, statement, account, transcript, ..run.into() }, record)
 }
 
@@ -140,6 +143,14 @@ pub(crate) fn record_only(job: Job, trial: Option<&Trial>) -> (Run, Record) {
     let (run, _, mut record) = attempt(job, RunOptions::recording(trial));
     story::events::add_faults(&mut record, run.stats.servers);
     (run, record)
+}
+
+/// Like [`record_only`], but also traces the thread switches, and explains the one with the number `switch`.
+pub(crate) fn record_switches(job: Job, trial: Option<&Trial>, switch: Option<u64>) -> (Run, (Record, Trace)) {
+    let options = RunOptions { trace: true, explained_switch: switch, ..RunOptions::recording(trial) };
+    let (run, trace, mut record) = attempt(job, options);
+    story::events::add_faults(&mut record, run.stats.servers);
+    (run, (record, trace))
 }
 
 /// Repeats a recorded run in a program that has line probes, and discards the record.
@@ -178,6 +189,7 @@ struct RunOptions<'a> {
     trial: Option<&'a Trial>,
     real: bool,
     trace: bool,
+    explained_switch: Option<u64>,
     record: bool,
     size: RecordSize,
     /// The time around which events are kept even if the record overflows.
@@ -302,6 +314,7 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
         stall_limit: limit_from("LAB_STALL_LIMIT_MS").unwrap_or(limits.stall_limit),
         lock_order: true,
         trace: options.trace,
+        explained_switch: options.explained_switch,
         record: options.record,
         record_limit: options.size.events(),
         stacks: variable("LAB_STACKS").is_some_and(|value| value != "0"),

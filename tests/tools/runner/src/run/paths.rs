@@ -44,6 +44,11 @@ pub(crate) fn run_file_of(job: Job, suffix: &str) -> String {
     format!("{}-{}{suffix}.run", stem(&job.case.to_string()), job.seed)
 }
 
+/// Returns the path of the `.run` file for a variant of a seed or of a saved run. `suffix` names the variant.
+pub(crate) fn variant_of(job: Job, saved: Option<&Saved>, suffix: &str) -> String {
+    format!("{}{suffix}.run", stem(&page_name_of_run(job, saved)))
+}
+
 /// Returns the path of the file that contains the command-line arguments of the most recent failing run.
 pub(crate) fn latest_failure_file() -> PathBuf {
     lab_folder().join("latest-failure-1")

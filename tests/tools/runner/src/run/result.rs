@@ -444,6 +444,12 @@ impl<J> Report<J> {
 }
 
 impl Report {
+    /// Returns true if the run does not fail, but its test relies on a fault that `lab why --without` has omitted.
+    pub(crate) fn lacks_fault_of_test(&self) -> bool {
+        let was_saved_so = self.saved.as_ref().is_some_and(|saved| saved.file.breaks == Saved::NO_VERDICT);
+        was_saved_so && self.run.stats.is_off_script && self.run.failure().is_none()
+    }
+
     /// Returns the arguments by which a command selects the run: a file, or a test and a seed.
     pub fn arguments(&self) -> String {
         self.saved.as_ref().map_or_else(|| self.run.job.to_string(), |saved| quoted_path(&saved.path))

@@ -33,6 +33,9 @@ pub struct Saved {
 }
 
 impl Saved {
+    /// The verdict, and the file's `breaks` field, of a run that lacks a fault on which its test relies.
+    pub(crate) const NO_VERDICT: &str = "no verdict, because the test's checks depend on the omitted fault";
+
     /// Reads a `.run` file. The path may also be relative to the workspace root, as it is in reports.
     ///
     /// # Errors

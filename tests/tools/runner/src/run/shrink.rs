@@ -109,8 +109,7 @@ impl<'a> Search<'a> {
         let signal = self.on_progress.and_then(|_| take_signal());
         let (test, seed) = (job.case.stored(), job.seed);
         let file = RunFile { test, seed, kept: shrunk.kept, neighbour: shrunk.neighbour, ..RunFile::default() };
-        let describe = Task::Describe(Saved { path: path.to_owned(), file });
-        let saved = self.pool.run_batch(job, vec![describe])?.pop()?.saved?;
+        let saved = self.pool.describe(job, Saved { path: path.to_owned(), file })?;
         let mut report = self.pool.replay(job, &saved).filter(|Report { run, .. }| {
             (self.fails_alike(run) || fails_disk_check(run)) && run.stats.hash == saved.file.hash
         })?;
@@ -172,6 +171,11 @@ impl Runner for Search<'_> {
 }
 
 impl Pool {
+    /// Replays `saved` in a worker, and returns it with the fields that explain it to a reader.
+    pub(crate) fn describe(&mut self, job: Job, saved: Saved) -> Option<Saved> {
+        self.run_batch(job, vec![Task::Describe(saved)])?.pop()?.saved
+    }
+
     /// Prepares the report of a failed run. If the run is not shrunk, it is repeated with recording. `is_verbose` adds the
     /// scenario file of a swarm test, which only a verbose report shows.
     pub(crate) fn investigate(&mut self, run: Run, shrinks: bool, is_verbose: bool) -> Report {

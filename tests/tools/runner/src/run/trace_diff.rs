@@ -117,10 +117,19 @@ mod tests {
 
     /// Builds a serialized trace from thread switches, each given as its thread, source location, time and hash.
     fn recorded(steps: &[(u32, &'static Location<'static>, u64, u64)]) -> Vec<u8> {
-        let step = |&(thread, place, nanos, hash): &(u32, _, u64, u64)| TraceStep { hash, nanos, thread, place };
+        let step = |&(thread, place, nanos, hash): &(u32, _, u64, u64)| TraceStep {
+            hash,
+            nanos,
+            thread,
+            place,
+            node: None,
+            events: 0,
+            end: None,
+        };
         let threads = vec!["main".into(), "other".into()];
         let mut bytes = Vec::new();
-        write(&Trace { steps: steps.iter().map(step).collect(), threads }, &mut bytes).expect("memory takes it");
+        write(&Trace { steps: steps.iter().map(step).collect(), threads, ..Trace::default() }, &mut bytes)
+            .expect("memory takes it");
         bytes
     }
 

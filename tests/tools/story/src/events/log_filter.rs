@@ -1,10 +1,11 @@
-//! Filters a log by node, RPC method and time.
+//! Filters a log by node, RPC method, topic and time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use labsim::record::Record;
+use labsim::node::NodeId;
+use labsim::record::{Event, Record};
 
 use super::TypedEvent;
 use super::decode::rewriting;
@@ -16,6 +17,7 @@ pub struct LogFilter {
     /// Whether the filter admits each call, by its number. This is `None` if it admits all calls.
     calls: Option<BTreeMap<u64, bool>>,
     has_methods: bool,
+    topics: Vec<String>,
     time: Option<Range<Duration>>,
 }
 
@@ -23,20 +25,27 @@ impl LogFilter {
     /// Creates a filter for the events of `record`. An empty list imposes no condition.
     ///
     /// One name in `nodes` selects everything that involves that node. Several names select the events on those nodes
-    /// and the messages among them. `methods` select the messages of those methods, and no other events.
+    /// and the messages among them. `methods` select the messages of those methods, and `topics` the notes
+    /// with those topics. With either, no other events are selected.
     ///
     /// # Errors
     ///
-    /// If the run has no such node or method. The message lists the valid names.
+    /// If the run has no such node, method or topic. The message lists the valid names.
     pub fn new(
         record: &Record,
         nodes: &[String],
         methods: &[String],
+        topics: &[String],
         time: Option<Range<Duration>>,
     ) -> Result<Self, String> {
         let nodes = nodes.iter().map(|name| find_node(record, name)).collect::<Result<_, _>>()?;
-        let mut filter = Self { nodes, calls: None, has_methods: !methods.is_empty(), time };
-        if filter.nodes.is_empty() && methods.is_empty() {
+        let topics = Vec::from_iter(topics.iter().flat_map(|topic| topic.split_whitespace()).map(str::to_owned));
+        let known_topics = BTreeSet::from_iter(record.events.iter().flat_map(topics_of));
+        if let Some(unknown) = first_unknown(&topics, &known_topics) {
+            return Err(format!("this run has no note about `{unknown}`; {}", choices("topics", known_topics)));
+        }
+        let mut filter = Self { nodes, calls: None, has_methods: !methods.is_empty(), topics, time };
+        if filter.nodes.is_empty() && !filter.selects_events() {
             return Ok(filter);
         }
 
@@ -44,12 +53,11 @@ impl LogFilter {
         let mut calls = BTreeMap::new();
         for message in record.events.iter().filter_map(|event| TypedEvent::decode(event).message()) {
             known_methods.insert(message.method);
-            let has_method = methods.is_empty() || methods.iter().any(|name| name.eq_ignore_ascii_case(message.method));
+            let has_method = !filter.selects_events() || is_among(message.method, methods);
             let ends = [message.from, message.to].map(|end| Some(end.0.into()));
             calls.insert(message.call, has_method && filter.admits_nodes(ends));
         }
-        let is_known = |name: &String| known_methods.iter().any(|method| method.eq_ignore_ascii_case(name));
-        if let Some(unknown) = methods.iter().find(|name| !is_known(name)) {
+        if let Some(unknown) = first_unknown(methods, &known_methods) {
             return Err(format!("this run makes no call of `{unknown}`; {}", choices("methods", known_methods)));
         }
         filter.calls = Some(calls);
@@ -63,8 +71,22 @@ impl LogFilter {
         let Some(calls) = &self.calls else { return true };
         match event.call().and_then(|call| calls.get(&call)) {
             Some(is_admitted) => *is_admitted,
-            None => !self.has_methods && self.admits_nodes(rewriting::nodes(event.raw)),
+            None => {
+                let has_topic = topics_of(event.raw).any(|topic| is_among(topic, &self.topics));
+                (has_topic || !self.selects_events()) && self.admits_nodes(rewriting::nodes(event.raw))
+            }
         }
+    }
+
+    /// Returns true if the filter admits only some messages or notes, and no other events.
+    pub(crate) fn selects_events(&self) -> bool {
+        self.has_methods || !self.topics.is_empty()
+    }
+
+    /// Returns true if a thread switch is within the period, and one of its two threads is on a named node.
+    pub(crate) fn admits_switch(&self, at: Duration, nodes: [Option<NodeId>; 2]) -> bool {
+        let is_named = nodes.into_iter().flatten().any(|node| self.nodes.contains(&node.0.into()));
+        (is_named || self.nodes.is_empty()) && self.time.as_ref().is_none_or(|time| time.contains(&at))
     }
 
     fn admits_nodes(&self, involved: [Option<u64>; 2]) -> bool {
@@ -75,6 +97,19 @@ impl LogFilter {
             _ => involved[0].is_some() && are_named.all(|is_named| is_named),
         }
     }
+}
+
+/// Returns the words of a note's topic. A `log` message has two: its level and its target.
+fn topics_of(event: &Event) -> impl Iterator<Item = &str> {
+    event.text_of("topic").filter(|_| event.kind == "note").into_iter().flat_map(str::split_whitespace)
+}
+
+fn is_among(name: &str, names: &[String]) -> bool {
+    names.iter().any(|other| other.eq_ignore_ascii_case(name))
+}
+
+fn first_unknown<'a>(names: &'a [String], known: &BTreeSet<&str>) -> Option<&'a String> {
+    names.iter().find(|name| !known.iter().any(|known| known.eq_ignore_ascii_case(name)))
 }
 
 /// Returns the number of the node with a name such as `S0`, `C1` or `g1/S0`. The `S` is optional.

@@ -55,7 +55,7 @@ pub struct Header {
     pub faults: Vec<String>,
     /// Virtual time at the end, in microseconds.
     pub end_us: u64,
-    /// The verdict of the run, which is `pass` or `fail`.
+    /// The verdict of the run, which is `pass`, `fail` or `unknown`.
     pub verdict: &'static str,
     /// The kind of failure.
     pub kind: Option<&'static str>,

@@ -84,8 +84,10 @@ fn comparable(runs: Runs<'_>) -> [Vec<Event<'_>>; 2] {
         run.events.windows(2).rfind(|pair| pair[1].number > pair[0].number + 1).map(|pair| pair[1].at)
     };
     let lacking = runs.into_iter().filter_map(last_gap).max();
-    let is_in_both =
-        |event: &Event<'_>| !matches!(event.what, Decision) && (Some(event.at) > lacking || is_lasting(event));
+    // Only a saved run records its decisions, and those events shift the periodic copies of the state.
+    let is_in_both = |event: &Event<'_>| {
+        !matches!(event.what, Decision | What::State(_)) && (Some(event.at) > lacking || is_lasting(event))
+    };
     runs.map(|run| run.events.iter().filter(is_in_both).filter(|event| !event.is_for_tracing()).collect())
 }
 

@@ -39,6 +39,11 @@ pub fn write_calls(record: &Record, filter: &LogFilter, to: &mut dyn Write) -> i
     to.flush()
 }
 
+/// Returns the result of the call with this number, as the list shows it.
+pub fn result_of_call(record: &Record, number: u64) -> Option<String> {
+    Rpcs::new(&Trace::new(record)).by_number.get(&number).map(result)
+}
+
 fn result(rpc: &Rpc<'_>) -> String {
     match rpc.outcome {
         Outcome::Replied(arrival) if rpc.is_refused_in(arrival) => "refused".to_owned(),

@@ -4,9 +4,11 @@
 //! |---|---|
 //! | `list.rs` | Lists calls, one on each line |
 //! | `stages.rs` | Describes each stage of one call, for `lab why` and the HTML page |
+//! | `faults.rs` | Lists the faults of one call, and the decisions that may have caused them |
 //!
 //! Boundary: This module reports what labrpc has recorded. It interprets no method, except to format Raft's replies.
 
+mod faults;
 mod list;
 mod stages;
 
@@ -15,7 +17,8 @@ use std::time::Duration;
 
 use raft_interface::ServerId;
 
-pub use self::list::write_calls;
+pub use self::faults::{CallFault, FaultKind, faults_of_call};
+pub use self::list::{result_of_call, write_calls};
 pub use self::stages::explain_call;
 pub(crate) use self::stages::fields_for_page;
 use crate::events::What::{Crash, Deliver, Loss, NoReply, Resume, Send};

@@ -1,6 +1,5 @@
 //! Describes one RPC stage by stage, using the stages in labrpc's README. `lab why` and the HTML page show these lines.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use labsim::record::{Field, Record, Value};
@@ -33,7 +32,7 @@ pub fn explain_call(record: &Record, number: u64) -> Result<String, String> {
     Ok(text + &rpcs.conclusion(rpc) + "\n")
 }
 
-fn missing_call(rpcs: &Rpcs<'_>, number: u64) -> String {
+pub(super) fn missing_call(rpcs: &Rpcs<'_>, number: u64) -> String {
     match rpcs.by_number.keys().next_back() {
         _ if !rpcs.trace.is_complete() => {
             format!("call {number} is not in the record, which is incomplete; `replay --log calls` lists its calls")
@@ -47,8 +46,7 @@ fn missing_call(rpcs: &Rpcs<'_>, number: u64) -> String {
 
 /// Returns the fields with which the HTML page describes each RPC, each paired with the number of its event.
 ///
-/// Each event of a call gets its description in `life`, and the request also gets the `conclusion`. In a shrunk run, a
-/// loss that is a separate decision gets that decision's name in `decision`.
+/// Each event of a call gets its description in `life`, and the request also gets the `conclusion`.
 pub(crate) fn fields_for_page<'a>(trace: &'a Trace<'a>) -> Vec<(u64, Field)> {
     let rpcs = Rpcs::new(trace);
     let mut fields = Vec::new();
@@ -57,19 +55,6 @@ pub(crate) fn fields_for_page<'a>(trace: &'a Trace<'a>) -> Vec<(u64, Field)> {
         for event in &rpc.events {
             let lines = rpcs.lines(rpc, event).into_iter().map(Value::from);
             fields.push((event.number, ("life", Value::List(lines.collect()))));
-        }
-    }
-
-    // A loss belongs to the decision that its thread made since it last sent or lost a message.
-    let mut decisions = BTreeMap::new();
-    for event in &trace.events {
-        if let Some(name) = event.losing_decision() {
-            decisions.insert(event.thread, name);
-        } else if matches!(event.what, Send(_) | Loss { .. })
-            && let Some(name) = decisions.remove(&event.thread)
-            && matches!(event.what, Loss { why: LossCause::Dropped, .. })
-        {
-            fields.push((event.number, ("decision", name.to_owned().into())));
         }
     }
     fields

@@ -121,6 +121,14 @@ fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
     );
     assert!(!whole.contains(failure) && !whole.contains("smaller") && !whole.contains("shrunk"), "{whole}");
 
+    // Without a harmless preemption, the seed's run still fails, and so does the run that is saved.
+    let switches = student.lab(&format!("replay {FAILING} --log threads"), 10, &[]);
+    let last = switches.lines().rfind(|line| line.contains(" is preempted (") && line.starts_with(' ')).unwrap();
+    let without = format!("why {FAILING} --switch {} --without", last.split_whitespace().next().unwrap());
+    let compared =
+        student.lab(&without, 10, &["A: adversary_2b --seed 0 fails with StaleReply\nB: fails with StaleReply"]);
+    student.lab(compared.split_once("B is saved: cargo lab ").unwrap().1.trim_end(), 10, &["StaleReply"]);
+
     student.lab(&format!("diff {file} a.ndjson"), 0, &["the runs have identical events"]);
     student.lab(&format!("diff 0 {file}"), 1, &[&format!("A: {FAILING} fails with StaleReply")]);
     student.lab(&format!("diff {file}"), 1, &["is cut off\" passes\n", ": cut\n", "behavior:\n  A: "]);

@@ -45,6 +45,10 @@ impl<'a> Explanation<'a> {
         LAYERS.contains(&self.by).then_some(self.by)
     }
 
+    pub(crate) fn is_by_caller(&self) -> bool {
+        self.by == "caller"
+    }
+
     pub(crate) fn is_timeout(&self) -> bool {
         self.by == "timeout"
     }
@@ -89,11 +93,5 @@ impl<'a> TypedEvent<'a> {
             (Some(LossCause::Unawaited), _) => "late",
             (_, explanation) => explanation.map_or("network", |explanation| explanation.by),
         }
-    }
-
-    /// Returns the decision's name in a `.run` file, if this event is a decision that can cause a message loss.
-    pub(crate) fn losing_decision(&self) -> Option<&'a str> {
-        let name = self.raw.text_of("name").filter(|_| matches!(self.what, What::Decision))?;
-        (name.starts_with("loss ") || name.starts_with("fault ")).then_some(name)
     }
 }
