@@ -103,7 +103,9 @@ const causesOf = (run, event) => {
     if (!cause) return { causes, isCut: true };
     // The changes of one mark happen together, so none of them is the cause of another.
     const isSameMark = event.joins && (cause.joins || cause.labels) && cause.at === event.at;
-    if (isListed(run, cause) && !isSameMark && !["note", "progress", "violation"].includes(cause.kind)) causes.push(cause);
+    // The record chains all that a thread does, but sending a reply causes nothing on the server itself.
+    const isOwnReply = cause.kind === "send" && cause.leg === "reply" && cause.call !== from.call;
+    if (isListed(run, cause) && !isSameMark && !isOwnReply && !["note", "progress", "violation"].includes(cause.kind)) causes.push(cause);
     from = originOf(cause);
   }
   return { causes, isCut: false };

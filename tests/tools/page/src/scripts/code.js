@@ -156,8 +156,8 @@ const readCode = (run, packed) => {
     writesOf: ({ writes }) => pairsOf(writes).map(([row, text]) => ({ row: rows[row], text: texts[text] })),
     /** @type {(file: SourceFile, line: number) => CodeRow[]} */
     executionsOf: (file, line) => rows.filter((row) => row.line === line && row.file === file).sort((one, other) => one.order - other.order),
-    /** @type {(event: { number: number }) => CodeRow | undefined} */
-    rowAt: ({ number }) => running.get(number),
+    /** @type {(event: { number: number }) => CodeRow | undefined} Any thread may be running when a check warns. */
+    rowAt: ({ number }) => (run.eventOf(number)?.kind === "warning" ? undefined : running.get(number)),
     /** @type {(event: RunEvent) => CodeRow | undefined} */
     spawnerOf: ({ number }) => spawners.get(number),
     /** @type {(arrival: RunEvent) => CodeRow | undefined} */

@@ -54,7 +54,7 @@ const lineCode = (file, line, wrappers = []) => {
 /** @type {(count: number) => string} */
 const countWords = (count) => (count === 0
   ? "This statement never began in this run, except perhaps to build a view or during a panic"
-  : `This statement began ${count === 1 ? "once" : `${count} times`} in this run, on all servers together`);
+  : `This statement began ${count === 1 ? "once" : `${count} times`} in this run, on all servers and copies of their disks`);
 
 /**
  * The element of each line. Its children are the count, the number, the code and the values.

@@ -33,7 +33,8 @@ const storyOf = (run, choose) => {
   // The states are above the diagram already, and with facts, the headline says what the first line does.
   const states = run.events.findLast((event) => event.kind === "violation")?.finding?.servers ?? [];
   const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line) && !story.headline.includes(line.replace(/ at [\d.]+s\b/g, "")) && !(story.hint && line.startsWith("guess: ")));
-  put("details", story.lock_orders ? "" : [...details, ...story.beside ?? []].join("\n"));
+  put("details", story.lock_orders ? "" : details.join("\n"));
+  put("beside", story.lock_orders ? "" : (story.beside ?? []).join("\n"));
   document.getElementById("open-report").hidden = !header.report;
   document.getElementById("open-report").addEventListener("click", () => openDialog("report"));
   document.querySelector("#report pre").textContent = header.report ?? "";

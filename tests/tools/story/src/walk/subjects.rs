@@ -132,7 +132,8 @@ fn of_code(code: Code) -> &'static [Subject] {
         }
         TermForgotten | VoteForgotten | EntryForgotten | RestartWithOtherLog => &[Save, Restart],
         RestartVotesAgain | RestartVotesForShorterLog => &[Cited, Disk],
-        DiskInconsistent | RestartFails | CandidacySavedLate => &[Disk, Cited],
+        DiskInconsistent => &[Entry, Disk, Cited],
+        RestartFails | CandidacySavedLate => &[Disk, Cited],
 
         // A server has broken a rule of membership changes.
         WrongMajority | MemberNeglected | NonMemberCampaigns | NewcomerBehind | ChangeOutOfTurn => {

@@ -270,8 +270,8 @@ codes! {
     AppliedWithoutMajority = "applied-without-majority", Some(Rule::Leaders4), Safety, Safety,
         "{actual} servers applied index {index}, although a majority cannot have stored it";
     DiskInconsistent = "disk-inconsistent", Some(Rule::Persistent), Safety, PromisedBeforePersisted,
-        "after {node}'s sync[ at {at}], a restart would restore a snapshot up to index {subject} and entry {index} \
-         of term {actual}|, but |its log had a different entry {index}, of term {expected}, before that sync";
+        "after {node}'s sync[ at {at}], a restart would restore entry {index} of term {actual}|, but |its log had a \
+         different entry {index}, of term {expected}, before that sync";
     RestartFails = "restart-fails", Some(Rule::Persistent), Failure, PromisedBeforePersisted,
         "a server could not start from a copy of {node}'s disk[, made at {at}]";
     IndexReused = "index-reused", Some(Rule::Persistent), Safety, Safety,
