@@ -120,7 +120,7 @@ impl Folding<'_> {
         match self.helpers {
             // A service's call into Raft matters only if the failure is about Raft.
             _ if call.leaves_crate => decides,
-            _ if is_useless && call.has_effect => true,
+            _ if call.ignores_inputs || is_useless && call.has_effect => true,
             Helpers::All | Helpers::Computing => is_closure || call.has_effect || call.computes,
             Helpers::Changing => is_closure || decides || call.assigns,
             Helpers::Deciding => is_closure || decides && !call.is_detail,

@@ -32,6 +32,8 @@ pub(super) struct Group<'a> {
     pub(super) has_effect: bool,
     /// True if something inside is more than an accessor.
     pub(super) computes: bool,
+    /// True if this is or contains a call of a function that reads nothing, as one that is not written yet does.
+    pub(super) ignores_inputs: bool,
     /// True if the caller is in another crate.
     pub(super) leaves_crate: bool,
     /// True if the caller is itself a helper without an effect.
@@ -108,6 +110,12 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
         let last_event = end.map(|end| end.event);
         let has_effect = matters || last_event != Some(first.event);
         let end = end.map_or(u64::MAX, |end| end.order);
+        let is_function = matches!(self.sources.probe(first.probe).kind, Kind::Function { .. });
+        let reads_nothing = |node: &Node<'_>| {
+            let Node::Hit(hit) = node else { return false };
+            let kind = &self.sources.probe(hit.probe).kind;
+            matches!(kind, Kind::Step { .. } | Kind::Values { role: Role::Parameters | Role::Result, .. })
+        };
         let mut group = Group {
             first,
             nodes: Vec::new(),
@@ -116,6 +124,7 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
             assigns: false,
             has_effect,
             computes,
+            ignores_inputs: is_function && last_event == Some(first.event) && nodes.iter().all(reads_nothing),
             leaves_crate: false,
             is_detail: false,
         };
@@ -128,12 +137,12 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
                     group.assigns |= inner.assigns;
                     group.has_effect |= inner.has_effect;
                     group.computes |= inner.computes;
+                    group.ignores_inputs |= inner.ignores_inputs;
                 }
                 Node::Return | Node::Gap(_) => {}
             }
         }
         let has_effect = group.has_effect || group.assigns;
-        let is_function = matches!(self.sources.probe(first.probe).kind, Kind::Function { .. });
         for node in &mut nodes {
             if let Node::Call(inner) = node {
                 inner.is_detail = is_function && !has_effect;

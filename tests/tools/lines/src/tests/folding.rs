@@ -57,3 +57,8 @@ fn the_line_that_defines_a_closure_is_shown_only_if_the_closure_runs() {
 fn a_helper_that_has_chosen_the_arm_of_the_marked_line_is_not_folded() {
     SAMPLE.run("helpers").at("guard.term = 60").has(&["match guard.lag()", "- self.term", "returns 59"]);
 }
+
+#[test]
+fn a_helper_that_reads_nothing_is_not_folded() {
+    SAMPLE.run("helpers").at("guard.term = 60").has(&["keep(guard.save())", "| Ok(())"]);
+}
