@@ -44,6 +44,8 @@ const theEditorShowsWholeFiles = async (page, _file, address) => {
   const [code, pane] = await Promise.all([SELECTED, "#source"].map((it) => page.locator(it).boundingBox()));
   const column = Number(code?.width) / (await text(page, SELECTED)).length;
   assert.ok(code && pane && code.x + 100 * column <= pane.x + pane.width, "100 columns fit");
+  const cut = await page.locator("#source .notes").evaluateAll((all) => all.filter((notes) => notes.scrollWidth > notes.clientWidth).length);
+  assert.equal(cut, 0, "no values are cut");
   assert.match(await page.locator("#editor").innerText(), /contains your whole source files/);
 
   await press(page, "f");

@@ -132,15 +132,23 @@ const readCode = (run, packed) => {
   const [running, spawners, takers] = [packed.turns.flatMap((turn) => turn[5]), packed.spawned, packed.handled].map(rowsByEvent);
   // The test records its call of the student's code just before it enters the server, where another turn begins.
   for (const row of rows.toReversed()) if (run.eventOf(row.after)?.kind === "call" && !row.turn.isCopy) running.set(row.after, row);
+  // A lab's event names its line. If that line has waited, it began in an earlier turn than the event.
+  /** @type {(run: PageRun) => Map<string, CodeRow[]>} */
+  const rowsByPlace = once(() => grouped(rows.filter(({ turn }) => !turn.isCopy), (/** @type {CodeRow} */ { file, line, turn }) => `${turn.node} ${file.path}:${line}`));
+  const mayLack = (/** @type {number} */ at) => at <= (packed.omission?.from ?? -1) || at >= (packed.omission?.to ?? Infinity);
+  for (const { number, node, place, at } of run.events.filter((event) => event.narration && event.place && !mayLack(event.at))) {
+    const row = rowsByPlace(run).get(`${node} ${lineOfPlace(place)}`)?.findLast((other) => other.after < number && other.at <= at);
+    if (row) running.set(number, row);
+  }
   for (const event of run.events) if (!BOOKKEEPING.has(event.kind)) running.get(event.number)?.turn.events.push(event);
 
   const first = rows[packed.start ?? -1];
+  // Without a mark of its own, the page opens at the report's line, if that is in the same turn or in the story.
+  const cited = run.header.story.steps.toReversed().flatMap((/** @type {{ event: number }} */ { event }) => running.get(event) ?? []);
+  const isReported = (/** @type {CodeRow} */ { file, line }) => `${file.path}:${line}` === lineOfPlace(run.header.place ?? "");
   return {
-    files, rows, turns, omission: packed.omission, origins: packed.origins,
-    // Without a mark of its own, the page opens at the report's line, if that is in the same turn.
-    start: (!packed.is_marked && first?.turn.rows.find(({ file, line }) => `${run.header.place}:`.startsWith(`${file.path}:${line}:`))) || first,
-    /** @type {(at: number) => boolean} */
-    mayLack: (at) => at <= (packed.omission?.from ?? -1) || at >= (packed.omission?.to ?? Infinity),
+    files, rows, turns, omission: packed.omission, origins: packed.origins, turnOfOrigins: first?.turn, mayLack,
+    start: (!packed.is_marked && first && [...first.turn.rows, ...cited].find(isReported)) || first,
     isMarked: packed.is_marked,
     /** @type {(row: CodeRow) => CodeValue[]} */
     valuesOf: (row) => row.shape.slice(8).map((shape, position) => {
@@ -164,6 +172,9 @@ const readCode = (run, packed) => {
     takerOf: ({ number }) => takers.get(number),
   };
 };
+
+/** @type {(place: string) => string} Removes the column from a place. */
+const lineOfPlace = (place) => place.replace(/(:\d+):\d+$/, "$1");
 
 /**
  * The event at which the diagram stands while a row is selected: the next one of its turn, or else the last one. A turn

@@ -96,7 +96,7 @@ const handlerSection = ({ code, run, event, link }) => {
 /** @type {Section} */
 const originsSection = (subject) => {
   const { code, run, link } = subject;
-  if (!code?.origins.length || selectedRow(subject)?.turn !== code.start.turn) return [];
+  if (!code?.origins.length || selectedRow(subject)?.turn !== code.turnOfOrigins) return [];
   return [html("h3", "", "This reaction has used"), htmlWith("ol", "", ...code.origins.map(([sentence, number]) => {
     const row = code.rows[number];
     const words = htmlWith("span", "", `${sentence} ${placeOf(row)}, ${whenOf(run, row)}`);

@@ -243,7 +243,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     for (const [{ sent }, element] of layers.get("messages").shown) element.classList.toggle("cause", traced.has(sent.number));
   };
 
-  const draw = (top, { width, leftOf, widthOf }, height, chosen, left = 0) => {
+  const draw = (top, { width, leftOf, widthOf }, height, chosen, left = 0, shownWidth = width) => {
     times.setAttribute("transform", `translate(${left})`);
     backdrop.setAttribute("visibility", left > 0 ? "inherit" : "hidden");
     const columnX = (at) => leftOf(at) + 18;
@@ -266,7 +266,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       notes: (add, note) => add(diamond(columnX(note.column) - 14, axis.heightOf(note.event))),
       marks: (add, mark) => drawMark(add, columnX(mark.column), Math.min(mark.isWide ? Infinity : widthOf(mark.column), width - leftOf(mark.column) - 6), mark, chosen),
     };
-    const now = `${width} ${chosen.event} ${chosen.step} ${chosen.rowNode} ${chosen.isOfOtherTurn}`;
+    const now = `${width} ${left} ${shownWidth} ${chosen.event} ${chosen.step} ${chosen.rowNode} ${chosen.isOfOtherTurn}`;
     const isNew = now !== last;
     last = now;
     let isChanged = isNew;
@@ -295,11 +295,11 @@ const pictureOf = (run, drawn, axis, colour) => {
         group.append(element);
       }
     }
-    if (isNew) drawOverlay(columnX, { width, leftOf, widthOf }, chosen, selected);
+    if (isNew) drawOverlay(columnX, { width, leftOf, widthOf }, chosen, selected, { left, shownWidth });
     if (isChanged) placeLabels(target, width);
   };
 
-  const drawOverlay = (columnX, { width, leftOf, widthOf }, chosen, selected) => {
+  const drawOverlay = (columnX, { width, leftOf, widthOf }, chosen, selected, { left, shownWidth }) => {
     pins.replaceChildren();
     const add = adderTo(pins);
     // A line before each group but the first, and before the clients.
@@ -335,7 +335,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (parting) {
       const y = axis.heightOf(parting);
       add("path", { class: "parting", d: `M${GUTTER} ${y}H${width}`, "data-event": parting.number });
-      add("text", { class: "parting", x: width - 8, y: y - 6 }, fitting([`the run passes without: ${run.header.story.neighbour.text}`, "the run passes without this"], Math.floor((width - GUTTER) / 8)));
+      add("text", { class: "parting", x: Math.min(width, left + shownWidth) - 8, y: y - 6 }, fitting([`the run passes without: ${run.header.story.neighbour.text}`, "the run passes without this"], Math.floor((Math.min(width, shownWidth) - GUTTER) / 8)));
     }
     drawPins(add, columnX, widthOf, chosen);
   };

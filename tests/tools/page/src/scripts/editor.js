@@ -88,7 +88,9 @@ const editorOf = (run, code, select) => {
     const reaction = selected ? stepping.reactionOf(selected) : [];
     if (selected) executions = shownExecutions(reaction, selected, file);
     const [, path, cited] = /^(.*?):(\d+)/.exec(run.header.place ?? "") ?? [];
-    const labelled = run.header.mark_label && path === file.path && isAtStart() ? Number(cited) : undefined;
+    // The report's label is left out if the probes have found a more specific line.
+    const isCited = path === file.path && (!code.isMarked || code.start.line === Number(cited));
+    const labelled = run.header.mark_label && isCited && isAtStart() ? Number(cited) : undefined;
     for (const own of [...executions.keys(), labelled, search.match?.file === file ? search.match.line : undefined]) {
       if (!own || own > file.lines.length) continue;
       decorated.add(own);

@@ -42,7 +42,11 @@ const causesSection = (subject) => {
 /** @type {Section} */
 const effectsSection = (subject) => {
   const { run } = subject;
-  const effects = effectsOf(run, subject.event).map((event) => ({ event }));
+  // The end of the run repeats its violation, and the top of the page has both.
+  const isNews = (/** @type {RunEvent} */ { kind }) => kind !== "fail" && kind !== "violation";
+  const all = effectsOf(run, subject.event);
+  const ending = isFailure(subject) ? undefined : all.find((event) => !isNews(event));
+  const effects = all.filter((event) => isNews(event) || event === ending).map((event) => ({ event }));
   const isCut = run.placeOf(subject.event.number) < firstWholePlace(run);
   if (effects.length === 0 && !isCut) return [];
   return [

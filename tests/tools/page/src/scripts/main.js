@@ -1,6 +1,9 @@
 // Joins the parts: one chosen event, which the story, the picture, the states, the inspector and the player
 // follow, and which the address names. `page.html` calls `start` after the labs' scripts.
 
+// The pixels that stay in view beside a chosen event's line, for its label.
+const LABEL_ROOM = 170;
+
 const start = () => {
   const run = readRun(JSON.parse(document.getElementById("run").textContent));
   const code = readCode(run, JSON.parse(document.getElementById("code").textContent));
@@ -61,10 +64,10 @@ const start = () => {
     requestAnimationFrame(() => {
       isAsked = false;
       if (view.play) return;
-      const { scrollTop, scrollLeft, clientHeight } = scroll;
+      const { scrollTop, scrollLeft, clientHeight, clientWidth } = scroll;
       for (const id of ["bands", "states"]) document.getElementById(id).style.setProperty("--scrolled", `${scrollLeft}px`);
       drawOverview(scrollTop, clientHeight, false);
-      picture.draw(scrollTop, geometry, clientHeight, chosen, scrollLeft);
+      picture.draw(scrollTop, geometry, clientHeight, chosen, scrollLeft, clientWidth);
     });
   };
 
@@ -113,7 +116,7 @@ const start = () => {
       showStory(chosen);
       showFollowed(drawn.followed);
       const column = drawn.columnOf(chosen.rowNode ?? serverOf(event, run.columns) ?? event.node ?? undefined);
-      if (mayOpen && column !== undefined) scrollSideways(column, column);
+      if (mayOpen && column !== undefined) scrollSideways(column, column, LABEL_ROOM);
       const y = axis.heightOf(event);
       if (y < scroll.scrollTop + 60 || y > scroll.scrollTop + scroll.clientHeight - 60) scroll.scrollTop = y - scroll.clientHeight * 0.7;
       writeAddress(chosen, view, playback, how);
@@ -179,8 +182,8 @@ const start = () => {
     if (y < 0 || y > scroll.clientHeight) scroll.scrollTop = axis.heightOf(middle) - scroll.clientHeight / 2;
     else if (middle && drawn.columns) scroll.scrollTop = axis.heightOf(run.eventOf(chosen.event)) - y;
   };
-  const scrollSideways = (first, last) => {
-    const right = geometry.leftOf(last) + geometry.widthOf(last);
+  const scrollSideways = (first, last, room = 0) => {
+    const right = geometry.leftOf(last) + Math.max(geometry.widthOf(last), room);
     scroll.scrollLeft = Math.min(geometry.leftOf(first), Math.max(scroll.scrollLeft, right - scroll.clientWidth));
   };
   // Closes these parties if any of them is open, and otherwise opens them.

@@ -5,10 +5,10 @@ use std::ops::Range;
 use std::time::Duration;
 
 use labsim::node::NodeId;
-use labsim::record::{Event, Record};
+use labsim::record::Record;
 
 use super::TypedEvent;
-use super::decode::rewriting;
+use super::decode::{rewriting, topics_of};
 
 /// Selects the events that a log shows. The default selects all of them.
 #[derive(Default)]
@@ -97,11 +97,6 @@ impl LogFilter {
             _ => involved[0].is_some() && are_named.all(|is_named| is_named),
         }
     }
-}
-
-/// Returns the words of a note's topic. A `log` message has two: its level and its target.
-fn topics_of(event: &Event) -> impl Iterator<Item = &str> {
-    event.text_of("topic").filter(|_| event.kind == "note").into_iter().flat_map(str::split_whitespace)
 }
 
 fn is_among(name: &str, names: &[String]) -> bool {

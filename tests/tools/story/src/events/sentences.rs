@@ -295,9 +295,18 @@ pub(crate) fn quote(text: &str, other: Option<&str>) -> String {
     // A difference near the start is visible anyway, so show the end of the text in that case.
     let start = if shared < half { usize::MAX } else { shared - CONTEXT_CHARS };
     let start = start.clamp(half, chars.len() - half);
-    let gap = |is_gap| if is_gap { ".." } else { "" };
-    let [head, rest] = [&chars[..half], &chars[start..start + half]].map(String::from_iter);
-    format!("{head}{}{rest}{}", gap(start > half), gap(start + half < chars.len()))
+
+    // Cut between fields where possible, so that the end of one value does not seem to continue another.
+    let begins_field = |at: &usize| chars[..*at].ends_with(&[',', ' ']);
+    let head_end = (half / 3..=half).rfind(begins_field).filter(|_| start > half).unwrap_or(half);
+    let rest_start = (start.saturating_sub(half).max(head_end)..=start).rfind(begins_field).unwrap_or(start);
+    let [head, rest] = [&chars[..head_end], &chars[rest_start..start + half]].map(String::from_iter);
+    let gap = match rest_start {
+        _ if rest_start <= head_end => "",
+        _ if begins_field(&rest_start) => ".., ",
+        _ => "..",
+    };
+    format!("{head}{gap}{rest}{}", if start + half < chars.len() { ".." } else { "" })
 }
 
 /// Describes a server's persistent state: its term, vote, snapshot and log.

@@ -180,6 +180,10 @@ fn a_long_value_is_quoted_with_the_part_that_differs() {
     assert!(quote(&value("one", ""), Some(&value("two", ""))).contains("x 0 yonex 1 y"));
     assert!(quote(&value("", "end"), Some(&value("", ""))).ends_with("x 1 yend"));
     assert!(quote(&value("", "end"), None).ends_with("x 1 yend"));
+    let command = "Command { clerk: 15745853587320912345, sequence: 3, key: \"3\", operation: Append(\"x\") }";
+    assert_eq!(quote(command, None), "Command { clerk: 157458535873209.., key: \"3\", operation: Append(\"x\") }");
+    let install = format!("InstallArgs {{ shard: 11, number: 3, data: {:?} }}", [10; 20]);
+    assert!(quote(&install, None).starts_with("InstallArgs { shard: 11, .., 10, "));
     assert_eq!(quote("short", Some("other")), "short");
 }
 

@@ -32,7 +32,7 @@ impl<'a> Walk<'a> {
             self.pass(waker, format!("'s thread `{thread}` enters its last critical section before it wakes the call"));
             return self.mark(waker, "the last critical section of the thread that wakes the call");
         }
-        self.mark(self.run.step_producing(result)?, "the last recorded step before the call returns")
+        self.mark(self.run.step_producing(result)?, "the last recorded event before the call returns")
     }
 
     pub(super) fn behind_request(&mut self, send: Event<'a>) -> Option<Hop<'a>> {

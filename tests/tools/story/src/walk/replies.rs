@@ -13,7 +13,7 @@ use crate::events::{Ending, Event};
 use crate::facts::{ClientCall, Verdict};
 use crate::{Mark, MarkKind};
 
-const BEFORE_REPLY: &str = "the last recorded step before the wrong reply";
+const BEFORE_REPLY: &str = "the last recorded event before the wrong reply";
 
 /// A reply, with the `deliver` events of all requests of the same call that may have produced its result.
 pub(super) struct Answer<'a> {
@@ -256,7 +256,7 @@ impl<'a> Walk<'a> {
         self.show(Weight::Path, run.timeout_before(reply));
         self.tell(Weight::Path, reply, format!("{}, although {fact}", self.trace.sentence(reply)?));
         let step = run.step_producing(reply);
-        let stop = step.and_then(|step| self.mark(step, "the last recorded step before the premature reply"));
+        let stop = step.and_then(|step| self.mark(step, "the last recorded event before the premature reply"));
         stop.or_else(|| self.suspect(&format!("the handler of `{method}`")))
     }
 

@@ -336,3 +336,8 @@ pub(crate) fn from_micros(micros: f64) -> Option<Duration> {
     let nanos = (micros * 1000.0).round();
     (0.0..u64::MAX as f64).contains(&nanos).then(|| Duration::from_nanos(nanos as u64))
 }
+
+/// Returns the words of a note's topic. A `log` message has two: its level and its target.
+pub(crate) fn topics_of(event: &Event) -> impl Iterator<Item = &str> {
+    event.text_of("topic").filter(|_| event.kind == "note").into_iter().flat_map(str::split_whitespace)
+}

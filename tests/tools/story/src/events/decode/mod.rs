@@ -26,7 +26,7 @@ use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Te
 
 pub(crate) use self::fates::Explanation;
 pub use self::fields::node_of;
-pub(crate) use self::fields::{Ending, Held, Key, Thread, Wait, findings, from_micros};
+pub(crate) use self::fields::{Ending, Held, Key, Thread, Wait, findings, from_micros, topics_of};
 pub(crate) use self::kinds::server_id;
 use super::state_replay::ServerState;
 
