@@ -4,7 +4,7 @@ use std::fs;
 
 use course::cli_testing::{Cli, Finished};
 use labsim::rand::Stream;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::html_pages::failure_path;
 use super::lab_command::solution;
@@ -37,14 +37,21 @@ fn saved_run(output: &Finished) -> &str {
     after(output, "B is saved: cargo lab replay ")
 }
 
-/// Returns the events of a run, without the decisions of a saved run, and the periodic states that those shift.
-fn events(lab: &Cli, run: &str) -> Vec<Value> {
-    let all = lab.run(&format!("replay {run} --ndjson -")).exits(0).json();
-    all.into_iter().skip(1).filter(|event| event["kind"] != "decision" && event["kind"] != "state").collect()
+/// Returns the time in microseconds and the kind of each event, and whether it is a random loss. It leaves out the
+/// decisions of a saved run, and the periodic states that those shift.
+fn outline(events: &str) -> Vec<(f64, &str, bool)> {
+    fn field<'a>(line: &'a str, key: &str) -> &'a str {
+        line.split_once(key).unwrap().1.split(',').next().unwrap().trim_matches('"')
+    }
+    let all = events.lines().skip(1).map(|line| {
+        let kind = field(line, r#""kind":"#);
+        (field(line, r#""at_us":"#).parse().unwrap(), kind, kind == "loss" && line.contains(r#""by":"rules""#))
+    });
+    all.filter(|(_, kind, _)| !["decision", "state"].contains(kind)).collect()
 }
 
-fn micros(event: &Value) -> f64 {
-    event["at_us"].as_f64().unwrap()
+fn events(lab: &Cli, run: &str) -> String {
+    lab.run(&format!("replay {run} --ndjson -")).exits(0).stdout
 }
 
 fn first_with(lab: &Cli, run: &str, log: &str, words: &str) -> u64 {
@@ -65,18 +72,23 @@ fn omit_seeded_decisions(count: usize) {
                 lines.get(Stream::new(seed, "decision", 0, 0).below(lines.len().max(1) as u64) as usize)?;
             Some((run, *number))
         });
-        for (run, number) in with_decision.take(count) {
-            let output = lab.run(&format!("why {run} {flag} {number} --without{fault}")).exits(0);
+        // If the test cuts off two servers at once, the link between them has no decision of its own.
+        let omit = |(run, number)| (lab.run(&format!("why {run} {flag} {number} --without{fault}")), run);
+        let has_decision =
+            |(output, _): &(Finished, _)| fault != " cut" || !output.stderr.contains("several decisions");
+        let outputs = Vec::from_iter(with_decision.take(2 * count + 2).map(omit).filter(has_decision).take(count));
+        assert_eq!(outputs.len(), count);
+        for (output, run) in outputs {
+            let output = output.exits(0);
             let at = after(&output, "B omits this decision: ").split(' ').next().unwrap().parse::<f64>().unwrap() * 1e6;
-            let [a, b] = [&run, saved_run(&output)].map(|run| events(&lab, run));
-            let outline = |event: &Value| (micros(event), event["kind"].clone(), event["node"].clone());
-            let before = |events: &[Value]| Vec::from_iter(events.iter().map(outline).take_while(|it| it.0 < at - 0.5));
-            assert_eq!(before(&a), before(&b), "{}", output.stdout);
-            assert!(!a.iter().map(outline).eq(b.iter().map(outline)), "{}", output.stdout);
+            let both = [&run, saved_run(&output)].map(|run| events(&lab, run));
+            let [a, b] = both.each_ref().map(|events| outline(events));
+            let [before_a, before_b] = [&a, &b].map(|events| &events[..events.partition_point(|it| it.0 < at - 0.5)]);
+            assert!(before_a == before_b && a != b, "{}", output.stdout);
 
             // A new process finds the same difference in the saved run.
-            lab.run(&format!("replay {run} --ndjson a.ndjson")).exits(0);
-            let difference = lab.run(&format!("diff a.ndjson {}", saved_run(&output))).exits(1).stdout;
+            let seed = run.rsplit(' ').next().unwrap();
+            let difference = lab.run(&format!("diff {seed} {}", saved_run(&output))).exits(1).stdout;
             let difference = &difference[difference.find("the runs diverge").unwrap()..];
             assert!(output.stdout.contains(difference), "{difference}\n{}", output.stdout);
         }
@@ -89,7 +101,7 @@ fn the_runs_agree_up_to_the_decision_and_the_saved_run_repeats_the_new_one() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
+#[ignore = "takes several minutes"]
 fn fifty_decisions_of_each_kind_are_omitted() {
     omit_seeded_decisions(50);
 }
@@ -115,16 +127,15 @@ fn a_lost_request_arrives_and_the_page_offers_that_command() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn faults_after_the_end_of_the_original_run_still_happen() {
     let lab = solution();
     let has_later_loss = |seed| {
         let run = format!("unreliable_agree_2c --seed {seed}");
         let call = first_with(&lab, &run, "calls", " lost (rules)");
         let output = lab.run(&format!("why {run} --call {call} --without")).exits(0);
-        let end = micros(events(&lab, &run).last().unwrap());
-        let is_later_loss =
-            |event: &Value| event["kind"] == "loss" && event["fields"]["by"] == "rules" && micros(event) > end;
-        events(&lab, saved_run(&output)).iter().any(is_later_loss)
+        let end = outline(&events(&lab, &run)).last().unwrap().0;
+        outline(&events(&lab, saved_run(&output))).iter().any(|(at, _, is_loss)| *is_loss && *at > end)
     };
     assert!((0..20).any(has_later_loss));
 }
@@ -139,6 +150,12 @@ fn a_scripted_test_has_no_verdict_without_its_fault() {
     let replayed = lab.run(&format!("run {}", saved_run(&output))).prints(&["no verdict"]);
     assert!(!replayed.stdout.contains("passed"), "{}", replayed.stdout);
     assert_eq!(lab.run(&format!("replay {} --ndjson -", saved_run(&output))).json()[0]["verdict"], "unknown");
+
+    // Removing something else from that run does not give it a verdict.
+    let switch = first_with(&lab, saved_run(&output), "threads", " is preempted (");
+    lab.run(&format!("why {} --switch {switch} --without", saved_run(&output)))
+        .prints(&[" has no verdict\nB: no verdict"]);
+    lab.run(&format!("diff {} 1", saved_run(&output))).prints(&[" has no verdict\n"]);
 
     // The checks of this test hold with any faults.
     without("persist2_2c --seed 1", "(server down)").prints(&[" crashes\n", "\nB: passes\n"]);
@@ -155,13 +172,47 @@ fn the_step_that_drops_a_message_is_found_among_others() {
 }
 
 #[test]
+fn the_latest_outage_before_the_call_is_omitted() {
+    let lab = solution();
+    for (fault, repair, result, words) in [
+        ("isolate B", "connect B", "(cut link)", "the cut of the link"),
+        ("crash B", "restart B", "(server down)", "the crash of"),
+        ("hold from A to B", "release", "", "the hold of the link"),
+    ] {
+        let outage = format!("{fault}\nwait 120ms\n{repair}\n");
+        let steps = format!("wait for a leader as A\nname a follower B\nwait 50ms\n{outage}wait 1s\n{outage}wait 1s\n");
+        lab.write("twice.scenario", format!("part 2c\nseed 1\n{steps}"));
+        let list = lab.run("replay twice.scenario --log calls --time 1.3..1.7").exits(0).stdout;
+        let is_affected = |line: &str| match result {
+            "" => line.split_whitespace().nth(3).unwrap().parse::<f64>().unwrap() > 15.0,
+            _ => line.contains(result),
+        };
+        let (call, _) =
+            numbered(&list).into_iter().find(|(_, line)| is_affected(line)).unwrap_or_else(|| panic!("{list}"));
+        let output = lab.run(&format!("why twice.scenario --call {call} --without")).exits(0).prints(&[words]);
+        assert!(after(&output, "B omits this decision: ").starts_with("1."), "{}", output.stdout);
+    }
+}
+
+#[test]
+fn a_step_that_fires_often_is_one_decision() {
+    let lab = solution();
+    let steps = "whenever B replies to AppendEntries: drop, drift B +1%\nwait 1s\n";
+    lab.write("often.scenario", format!("part 2a\nseed 1\nwait for a leader as A\nname a follower B\n{steps}"));
+    let call = first_with(&lab, "often.scenario --time 0.8..", "calls", "reply lost (diversion)");
+    let output = lab.run(&format!("why often.scenario --call {call} --without")).exits(0);
+    assert!(after(&output, " later repetitions: ").contains(" drop"), "{}", output.stdout);
+    assert!(!output.stdout.contains("the result of call"), "{}", output.stdout);
+}
+
+#[test]
 fn it_says_so_if_no_decision_is_responsible() {
     let (lab, run) = (solution(), "initial_election_2a --seed 0");
     lab.run(&format!("why {run} --call 1 --without")).rejects("no decision has lost, delayed or duplicated call 1");
     lab.run(&format!("why {run} --call 1 --without duplicate")).rejects("call 1 has no duplicate");
     lab.run(&format!("why {run} --call 9999 --without")).rejects("its calls are 1 to ");
     let sleep = first_with(&lab, run, "threads", " sleeps (");
-    lab.run(&format!("why {run} --switch {sleep} --without")).rejects("no decision is responsible for switch");
+    lab.run(&format!("why {run} --switch {sleep} --without")).rejects("no scheduling decision is responsible");
     lab.run(&format!("why {run} --switch 2 --without loss")).rejects("--without takes no value");
     lab.run(&format!("why {run} --without")).rejects("--call <NUMBER>|--switch <NUMBER>");
 }

@@ -12,7 +12,7 @@ use labsim::shrink::RunFile;
 use super::print;
 use super::run_selector::{RunSelector, SelectedRun};
 use super::strict_flag::StrictFlag;
-use crate::run::{Outcome, Run, ScenarioFile, parse_seed};
+use crate::run::{Outcome, Report, ScenarioFile, parse_seed};
 use grading::check::{Finding, RuleId};
 use grading::suites::Registry;
 use story::diff;
@@ -138,21 +138,23 @@ impl Side {
 
     fn execute(run: &SelectedRun, remark: &str) -> Result<Self, String> {
         let (report, record) = run.recorded_once();
-        let (name, run) = (report.arguments(), report.run);
+        let (name, ending) = (report.arguments(), verdict(&report));
         let record = record.ok_or_else(|| {
             format!("{name} did not terminate normally, so it was not recorded; see `cargo lab run {name}`")
         })?;
-        let title = format!("{name}{remark} {}", verdict(&run));
+        let title = format!("{name}{remark} {ending}");
         // If the scenario file adds steps to a test, a seed given as the other run refers to the unmodified test.
-        let case = run.job.case;
+        let case = report.run.job.case;
         let test = case.file.and_then(|file| file.script.test.clone()).unwrap_or_else(|| case.to_string());
         Ok(Self { test, title, record, is_cut: false })
     }
 }
 
 /// Says how a run has ended, as a verb phrase.
-pub(super) fn verdict(run: &Run) -> String {
+pub(super) fn verdict(report: &Report) -> String {
+    let run = &report.run;
     match (&run.outcome, run.warnings.first()) {
+        _ if report.lacks_fault_of_test() => "has no verdict".to_owned(),
         (Outcome::Excused(_) | Outcome::Unknown(_), _) => "has no verdict".to_owned(),
         (Outcome::Passed, Some(warning)) => {
             format!("passes with warnings; use --strict={} to stop at the first one", warning.definition())

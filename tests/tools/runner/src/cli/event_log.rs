@@ -5,6 +5,7 @@ use std::io::{BufWriter, ErrorKind, Write};
 use std::ops::Range;
 use std::time::Duration;
 
+use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
 use labsim::Trace;
 use labsim::record::{Event, Record};
@@ -25,7 +26,7 @@ pub(super) struct LogOptions {
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "log")]
     method: Vec<String>,
     /// Log only the notes with these topics, such as vote. A `log` message has its level and its target, and a printed line has printed
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "log")]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new(), requires = "log")]
     topic: Vec<String>,
     /// Log only this period, in seconds, such as 1.5..2 or 3.. The format `calls` lists the calls that begin in it
     #[arg(long, value_name = "FROM..UNTIL", value_parser = period, allow_hyphen_values = true, requires = "log")]

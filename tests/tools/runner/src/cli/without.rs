@@ -24,7 +24,7 @@ pub(super) enum Removed {
     Loss,
     /// The second copy of the request
     Duplicate,
-    /// The longest delay of the request or the reply
+    /// A hold of its link, or else the longest delay that the network adds
     Delay,
 }
 
@@ -67,7 +67,8 @@ pub(super) fn compare(
         Subject::Call(number, removed) => {
             let faults = story::faults_of_call(record, trace, number)?;
             let (fault, altered) = without_fault(original, &faults, number, removed)?;
-            let fate = altered.record.as_ref().filter(|_| fault.is_of_one_call());
+            let is_same_call = fault.is_of_one_call() && takings(trace, &altered.omitted).len() == 1;
+            let fate = altered.record.as_ref().filter(|_| is_same_call);
             let fate = fate.and_then(|record| story::result_of_call(record, number));
             let aftermath = fate.map_or(String::new(), |fate| format!("the result of call {number} in B: {fate}\n"));
             let label = format!("call-{number}-{:?}", fault.kind).to_lowercase();
@@ -75,17 +76,20 @@ pub(super) fn compare(
         }
     };
 
-    let Decision { at, text, .. } = &altered.omitted;
-    print(&format!("without {heading}\nB omits this decision: {:.6} {text}\n", at.as_secs_f64()));
-    let is_undecided = altered.lacks_verdict();
-    let outcome = if is_undecided { Saved::NO_VERDICT.to_owned() } else { verdict(&altered.run) };
-    print(&format!("A: {} {}\nB: {outcome}\n{aftermath}", report.arguments(), verdict(&report.run)));
+    let taken = takings(trace, &altered.omitted);
+    let Decision { at, text, .. } = taken[0];
+    let repetitions =
+        if taken.len() > 1 { format!(", and its {} later repetitions", taken.len() - 1) } else { String::new() };
+    print(&format!("without {heading}\nB omits this decision{repetitions}: {:.6} {text}\n", at.as_secs_f64()));
+    let lacks_verdict = altered.lacks_verdict(report);
+    let outcome = if lacks_verdict { Saved::NO_VERDICT.to_owned() } else { verdict(&altered.run.clone().into()) };
+    print(&format!("A: {} {}\nB: {outcome}\n{aftermath}", report.arguments(), verdict(report)));
     match &altered.record {
         Some(other) => print(&diff::difference([record, other]).unwrap_or_else(|| diff::IDENTICAL.to_owned())),
         None => eprintln!("note: B did not terminate normally, so it was neither recorded nor saved"),
     }
     if altered.record.is_some() {
-        match altered.save(original, &label) {
+        match altered.save(original, &label, lacks_verdict) {
             Ok(path) => {
                 let flag = strictness::flag(original.job.strictness);
                 print(&format!("B is saved: cargo lab replay {}{flag}\n", quoted_path(&path)));
@@ -94,6 +98,11 @@ pub(super) fn compare(
         }
     }
     Ok(exit_code(altered.run.kind()))
+}
+
+/// Returns each time that a run takes `decision`. A scenario's `whenever` is one decision, however often it fires.
+fn takings<'a>(trace: &'a labsim::Trace, decision: &Decision) -> Vec<&'a Decision> {
+    trace.decisions.iter().map(|it| &it.decision).filter(|other| other.name == decision.name).collect()
 }
 
 /// Finds the most important fault of a call that goes away with one decision, and returns the run without it.
@@ -114,7 +123,12 @@ fn without_fault<'a>(
         }
     }
     let reason = match (wanted.first(), kind) {
-        (Some(fault), _) => format!("no single decision is responsible for {} in call {call}", fault.words),
+        (Some(fault), _) => {
+            format!(
+                "no single decision is responsible for {} in call {call}: the test always causes it, or several decisions do",
+                fault.words
+            )
+        }
         (None, Some(kind)) => format!("call {call} has no {}", format!("{kind:?}").to_lowercase()),
         (None, None) => format!("no decision has lost, delayed or duplicated call {call}"),
     };
@@ -129,12 +143,13 @@ impl Altered {
     }
 
     /// Returns true if the run does not fail, but a scripted test relies on the fault that it lacks.
-    fn lacks_verdict(&self) -> bool {
-        self.run.failure().is_none() && self.run.stats.is_off_script && self.omitted.name.kind() == Kind::Fault
+    fn lacks_verdict(&self, original: &Report) -> bool {
+        let lacks_fault = self.omitted.name.kind() == Kind::Fault || original.lacks_fault_of_test();
+        lacks_fault && self.run.stats.is_off_script && self.run.failure().is_none()
     }
 
     /// Writes the run to a `.run` file, and returns its path. The file lists the decisions of the omitted one's kind.
-    fn save(&self, original: &SelectedRun, label: &str) -> Result<String, String> {
+    fn save(&self, original: &SelectedRun, label: &str, lacks_verdict: bool) -> Result<String, String> {
         let (job, kind) = (original.job, self.omitted.name.kind());
         let Taken { names, .. } = &self.run.decisions;
         if self.run.decisions.count(|other| other == kind) > Taken::LISTED_MAX {
@@ -149,7 +164,7 @@ impl Altered {
         let described = Pool::new(&Setting::of(1)).describe(job, Saved { path: path.clone(), file });
         let file = described.map(|saved| saved.file).filter(|file| file.hash == self.run.stats.hash);
         let mut file = file.ok_or("a new process did not repeat it")?;
-        if self.lacks_verdict() {
+        if lacks_verdict {
             Saved::NO_VERDICT.clone_into(&mut file.breaks);
         }
         let written = file.write(&root().unwrap_or_default().join(&path));

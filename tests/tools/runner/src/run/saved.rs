@@ -34,7 +34,7 @@ pub struct Saved {
 
 impl Saved {
     /// The verdict, and the file's `breaks` field, of a run that lacks a fault on which its test relies.
-    pub(crate) const NO_VERDICT: &str = "no verdict, because the test's checks depend on the omitted fault";
+    pub(crate) const NO_VERDICT: &str = "no verdict, because the test's checks depend on a fault that the run omits";
 
     /// Reads a `.run` file. The path may also be relative to the workspace root, as it is in reports.
     ///

@@ -36,7 +36,11 @@ pub fn diff(runs: [&Record; 2]) -> Option<String> {
     first[0].or(first[1])?;
     let lines = |parting: Parting<'_>, nothing: &str| {
         let [a, b] = [0, 1].map(|run| parting[run].map_or(nothing.to_owned(), |event| line(runs[run], event)));
-        format!("  A: {a}\n  B: {b}\n")
+        if a == b {
+            format!("  A: {a}\n  B: the same, but less than a microsecond apart\n")
+        } else {
+            format!("  A: {a}\n  B: {b}\n")
+        }
     };
     let after = match same {
         0 => "at their first event".to_owned(),

@@ -12,13 +12,13 @@ use raft_interface::ServerId;
 
 use super::stages::missing_call;
 use super::{Rpc, Rpcs};
-use crate::events::What::{Crash, Deliver, Duplicate, Link, Loss, NoReply, Send};
+use crate::events::What::{Crash, Deliver, Diversion, Duplicate, Link, Loss, NoReply, Send};
 use crate::events::descriptions::{millis, seconds};
 use crate::events::{Event, LossCause, Trace};
 
 /// The most decisions that are suspected of one fault. Each costs a run.
 const SUSPECTS_MAX: usize = 6;
-/// The longest time from the decision to cut a link or to crash a server until that happens.
+/// The longest time from the decision to cut or hold a link or to crash a server until that happens.
 const OUTAGE_LAG_MAX: Duration = Duration::from_millis(1);
 
 /// What can happen to a call, in the order of importance.
@@ -60,16 +60,30 @@ enum Effect {
 #[derive(Clone, Copy, PartialEq)]
 enum Outage {
     Cut { from: ServerId, to: ServerId },
+    Hold { from: ServerId, to: ServerId },
     Crash(ServerId),
 }
 
 impl Outage {
-    fn in_event(event: Event<'_>) -> Option<Self> {
-        match event.what {
-            Link { from, to, is_cut: true, .. } => Some(Self::Cut { from, to }),
-            Crash => event.node.map(Self::Crash),
-            _ => None,
+    fn is_in(self, event: Event<'_>) -> bool {
+        match (self, &event.what) {
+            (Self::Cut { .. }, &Link { from, to, is_cut: true, .. }) => self == Self::Cut { from, to },
+            (Self::Hold { .. }, &Link { from, to, is_held: Some(true), .. }) => self == Self::Hold { from, to },
+            (Self::Crash(server), Crash) => event.node == Some(server),
+            _ => false,
         }
+    }
+
+    /// Returns the event that has begun this outage, if it lasts until `end`. A crash counts even after a restart.
+    fn beginning<'a>(self, trace: &'a Trace<'a>, end: Event<'a>) -> Option<Event<'a>> {
+        let (Self::Cut { from: sender, to: receiver } | Self::Hold { from: sender, to: receiver }) = self else {
+            return trace.before(end).find(|event| self.is_in(event));
+        };
+        // Follow the link back through changes of its other settings. Cutting or healing it says nothing about a hold.
+        let changes = trace.before(end).filter(is!(Link { from, to, .. } if (from, to) == (sender, receiver)));
+        let is_silent =
+            |event: &Event<'_>| matches!((self, &event.what), (Self::Hold { .. }, Link { is_held: None, .. }));
+        changes.filter(|event| !is_silent(event)).take_while(|event| self.is_in(event)).last()
     }
 }
 
@@ -80,7 +94,7 @@ impl CallFault<'_> {
         match self.effect {
             Effect::Outage(outage, at) => {
                 let mut near = trace.events.iter().filter(|event| event.at.abs_diff(at) <= OUTAGE_LAG_MAX);
-                near.any(|event| Outage::in_event(event) == Some(outage))
+                near.any(|event| outage.is_in(event))
             }
             Effect::OnMessage { call, .. } => {
                 let rpcs = Rpcs::new(&trace);
@@ -96,7 +110,7 @@ impl CallFault<'_> {
     }
 }
 
-/// Lists the faults of the call with this number: losses, then duplicates, and then delays, the longest first.
+/// Lists the faults of the call with this number: losses, then duplicates, and then holds and delays, the longest first.
 ///
 /// # Errors
 ///
@@ -109,10 +123,13 @@ pub fn faults_of_call<'a>(
     let trace = Trace::new(record);
     let rpcs = Rpcs::new(&trace);
     let rpc = rpcs.by_number.get(&number).ok_or_else(|| missing_call(&rpcs, number))?;
-    let mut faults = Vec::from_iter(outage_behind(&trace, rpc).map(|(event, outage)| {
-        let words = match outage {
-            Outage::Cut { from, to } => format!("the cut of the link from {} to {}", trace.name(from), trace.name(to)),
-            Outage::Crash(server) => format!("the crash of {}", trace.name(server)),
+    let outages = outage_behind(&trace, rpc).into_iter().chain(holds_of(&trace, rpc));
+    let mut faults = Vec::from_iter(outages.map(|(event, outage)| {
+        let link = |from, to| format!("the link from {} to {}", trace.name(from), trace.name(to));
+        let (kind, words) = match outage {
+            Outage::Cut { from, to } => (FaultKind::Loss, format!("the cut of {}", link(from, to))),
+            Outage::Hold { from, to } => (FaultKind::Delay, format!("the hold of {}", link(from, to))),
+            Outage::Crash(server) => (FaultKind::Loss, format!("the crash of {}", trace.name(server))),
         };
         let is_suspect = |it: &&TracedDecision| {
             it.decision.name.kind() == Kind::Fault
@@ -120,7 +137,7 @@ pub fn faults_of_call<'a>(
                 && event.at.saturating_sub(it.decision.at) <= OUTAGE_LAG_MAX
         };
         CallFault {
-            kind: FaultKind::Loss,
+            kind,
             words: format!("{words} at {}", seconds(event.at)),
             suspects: switches.decisions.iter().rev().filter(is_suspect).take(SUSPECTS_MAX).collect(),
             effect: Effect::Outage(outage, event.at),
@@ -134,12 +151,18 @@ pub fn faults_of_call<'a>(
             FaultKind::Duplicate => (format!("the duplicate of the {leg}"), Kind::Duplicate),
             FaultKind::Delay => (format!("the {leg}'s delay of {}", millis(delay)), Kind::Delay),
         };
-        // A scenario's steps, and faults at a message's arrival, are decisions of the kind `Fault`.
         let about_message = decisions_about(&trace, switches, rpc, is_request, event);
         let of_kind = |kind| about_message.iter().rev().copied().filter(move |it| it.decision.name.kind() == kind);
-        let suspects = of_kind(decision).chain(of_kind(Kind::Fault)).take(SUSPECTS_MAX).collect();
+        // A scenario's step is a decision of the kind `Fault`, and so is a drop at the message's arrival.
+        let effects = trace
+            .after(rpc.send)
+            .filter(is!(Diversion { call, is_request: own, .. } if (call, own) == (number, is_request)));
+        let effects = effects.chain((kind == FaultKind::Loss && event.is_at_arrival()).then_some(event));
+        let steps = effects.filter_map(|effect| of_kind(Kind::Fault).find(|it| it.events < effect.number));
+        let suspects = of_kind(decision).chain(steps).take(SUSPECTS_MAX).collect();
         faults.push(CallFault { kind, words, suspects, effect });
     }
+    labsim::shared_sort::by_key(&mut faults, |fault| fault.kind);
     Ok(faults)
 }
 
@@ -175,18 +198,24 @@ fn outage_behind<'a>(trace: &'a Trace<'a>, rpc: &Rpc<'a>) -> Option<(Event<'a>, 
         }
         _ => None,
     })?;
-    // Follow a link back through changes of its other settings, to the event that has cut it.
-    let cut_of = |link: (ServerId, ServerId)| {
-        let changes = trace.before(failure).rev().filter(is!(Link { from, to, .. } if (from, to) == link));
-        changes.take_while(is!(Link { is_cut: true, .. })).last()
+    let outages = match why {
+        LossCause::Cut => vec![Outage::Cut { from: caller, to: server }, Outage::Cut { from: server, to: caller }],
+        _ if failure.explanation().is_some_and(|it| it.is_by_caller()) => vec![Outage::Crash(caller)],
+        _ => vec![Outage::Crash(server)],
     };
-    let crash_of = |node| trace.before(failure).rfind(|event| matches!(event.what, Crash) && event.node == Some(node));
-    let event = match why {
-        LossCause::Cut => cut_of((caller, server)).or_else(|| cut_of((server, caller))),
-        _ if failure.explanation().is_some_and(|it| it.is_by_caller()) => crash_of(caller),
-        _ => crash_of(server),
-    }?;
-    Some((event, Outage::in_event(event)?))
+    outages.into_iter().find_map(|outage| Some((outage.beginning(trace, failure)?, outage)))
+}
+
+/// Returns the holds in which the messages of a call wait, and their events.
+fn holds_of<'a>(trace: &'a Trace<'a>, rpc: &Rpc<'a>) -> Vec<(Event<'a>, Outage)> {
+    let hold_of = |send: &Event<'a>| {
+        let (message, _) = send.sent().zip(send.hold())?;
+        let outage = Outage::Hold { from: message.from, to: message.to };
+        // The hold may begin while the message is under way.
+        let later = || trace.after(send).find(|event| outage.is_in(event));
+        Some((outage.beginning(trace, send).or_else(later)?, outage))
+    };
+    rpc.events.iter().filter_map(hold_of).collect()
 }
 
 /// Returns the decisions that the threads of a call take while its request or its reply is under way. `fault` is the

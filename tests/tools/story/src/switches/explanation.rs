@@ -23,7 +23,7 @@ pub fn explain_switch(record: &Record, trace: &Trace, scheduler: Scheduler, numb
     let switches = Switches { record, trace };
     let explained = trace.explained.iter().find(|explained| explained.number == number);
     let (explained, turn) = explained.zip(trace.switch(number)).ok_or_else(|| missing_switch(trace, number))?;
-    let (at, next) = (exactly(Duration::from_nanos(turn.nanos)), switches.runner_of(turn));
+    let (at, next) = (exactly(Duration::from_nanos(turn.nanos)), switches.next_at(number));
     let mut lines = vec![format!("switch {number}, at {at}: {}, and {next} runs", switches.cause_of(number))];
     lines.push(format!("strategy {scheduler:?}: {}", in_words(scheduler)));
     lines.extend(switches.ready_threads(explained));
@@ -61,8 +61,8 @@ pub fn preemption_before<'a>(record: &Record, trace: &'a Trace, number: u64) -> 
     decision.ok_or_else(|| {
         let cause = Switches { record, trace }.cause_of(number);
         format!(
-            "no decision is responsible for switch {number}, which happens because {cause}; choose a switch that \
-             `replay --log threads` lists with `is preempted`"
+            "no scheduling decision is responsible for switch {number}, which happens because {cause}; choose a switch \
+             that `replay --log threads` lists with `is preempted`"
         )
     })
 }

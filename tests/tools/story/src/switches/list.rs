@@ -34,7 +34,7 @@ pub fn write_switches(record: &Record, trace: &Trace, filter: &LogFilter, to: &m
         let at = Duration::from_nanos(turn.nanos);
         let nodes = [turn.node, trace.switch(number - 1).and_then(|last| last.node)];
         if chosen.as_ref().map_or_else(|| filter.admits_switch(at, nodes), |chosen| chosen.contains(&number)) {
-            write_row([&number.to_string(), &exactly(at), &switches.runner_of(turn), &switches.cause_of(number)])?;
+            write_row([&number.to_string(), &exactly(at), &switches.next_at(number), &switches.cause_of(number)])?;
         }
     }
     to.flush()

@@ -40,6 +40,15 @@ impl Switches<'_> {
         self.full_name(self.trace.name(turn.thread), turn.node)
     }
 
+    /// Names the thread that the switch `number` runs. Threads can share a name, such as those of several calls.
+    fn next_at(self, number: u64) -> String {
+        let [last, turn] = [number - 1, number].map(|number| self.trace.switch(number));
+        let name = turn.map(|turn| self.runner_of(turn)).unwrap_or_default();
+        let is_namesake =
+            last.zip(turn).is_some_and(|(last, turn)| last.thread != turn.thread && self.runner_of(last) == name);
+        if is_namesake { format!("another {name}") } else { name }
+    }
+
     /// Says how the turn before the switch `number` ends.
     fn cause_of(self, number: u64) -> String {
         match self.trace.switch(number - 1) {

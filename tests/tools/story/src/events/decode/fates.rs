@@ -72,6 +72,11 @@ impl<'a> TypedEvent<'a> {
         is_in_stage && matches!(self.what, What::Loss { is_request: false, .. })
     }
 
+    /// Returns true if a fault at a message's arrival has caused this loss.
+    pub(crate) fn is_at_arrival(&self) -> bool {
+        self.explanation().is_some_and(|explanation| explanation.by == "arrival fault")
+    }
+
     /// Returns true if this event loses a reply because the server has dropped its `Responder`.
     pub(crate) fn is_abandoned(&self) -> bool {
         self.is_loss_in_server() && self.explanation().is_some_and(|explanation| explanation.by == "handler")
