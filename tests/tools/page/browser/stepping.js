@@ -16,7 +16,7 @@ const REACTIONS = 20;
 
 /**
  * In the page: the rows of seeded reactions, straight from the packed data.
- * @type {(wanted: number) => { number: number, order: number, place: string, code: string, notes: string }[][]}
+ * @type {(wanted: number) => { number: number, turn: number, order: number, place: string, code: string, notes: string }[][]}
  */
 const recordedReactions = (wanted) => {
   const packed = JSON.parse(`${document.getElementById("code")?.textContent}`);
@@ -28,7 +28,7 @@ const recordedReactions = (wanted) => {
       const [file, line, order, , , , notes] = packed.shapes[shape];
       const { name, text: source } = packed.files[file];
       const key = `${packed.inputs[shares[position]]} ${node}`;
-      const row = { number, share: shares[position], order: first + order, place: `${name}:${line}`, code: source.split("\n")[line - 1], notes: packed.texts[notes] };
+      const row = { number, turn: first, share: shares[position], order: first + order, place: `${name}:${line}`, code: source.split("\n")[line - 1], notes: packed.texts[notes] };
       (reactions.get(key) ?? reactions.set(key, []).get(key)).push(row);
       number += 1;
     }
@@ -66,7 +66,7 @@ const stepsVisitExactlyTheRecordedLines = async (page, _file, address) => {
     if (position % 5 > 0) continue;
 
     // The terminal lists the same turn, up to a position, from a replay of its own.
-    const last = rows.findLast(({ number }, at) => number === rows[0].number + at) ?? rows[0];
+    const last = rows.findLast(({ number, turn }, at) => turn === rows[0].turn && number === rows[0].number + at) ?? rows[0];
     const listing = execFileSync("cargo", ["lab", "why", RUN.test, "--seed", "0", "--at", `${last.order}`, "--verbose"], { stdio: "pipe", encoding: "utf8" });
     const listed = [...listing.split("\n\n")[0].matchAll(/^[ >] (\S+\.rs:\d+) /gm)].map(([, place]) => place).join(" ");
     const stepped = forward.slice(0, rows.indexOf(last) + 1).map(({ place }) => place).join(" ");
