@@ -25,11 +25,12 @@ pub(crate) struct Probe {
 #[derive(Clone, Debug)]
 pub(crate) enum Kind {
     /// A function is entered. It `matters` if it takes a `&mut`, has no result, or builds a struct such as a request. It
-    /// `computes` if it is more than an accessor.
+    /// `computes` if it is more than an accessor. It `ignores_inputs` if it uses none of its parameters, like a stub.
     Function {
         name: String,
         matters: bool,
         computes: bool,
+        ignores_inputs: bool,
     },
     /// A closure is entered. `caller` is the callable that defines it.
     Closure {

@@ -36,7 +36,7 @@ pub(super) fn of(item: &Item) -> Option<TypeDefinition> {
     })
 }
 
-fn add_words(tokens: TokenStream, words: &mut Vec<String>) {
+pub(super) fn add_words(tokens: TokenStream, words: &mut Vec<String>) {
     for token in tokens {
         match token {
             TokenTree::Ident(word) => words.push(word.to_string()),

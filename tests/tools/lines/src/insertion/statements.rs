@@ -82,7 +82,8 @@ impl Inserter<'_> {
         });
         self.variables.clear();
         let parameters = self.bind(parameters, &header);
-        self.enter(start, Kind::Function { name, matters, computes: !is_trivial }, &whole);
+        let ignores_inputs = variables::ignores_parameters(signature, body);
+        self.enter(start, Kind::Function { name, matters, computes: !is_trivial, ignores_inputs }, &whole);
         self.report_values(start, Role::Parameters, parameters, &header);
         if body.stmts.is_empty() {
             self.report(start, Kind::Outcome(Outcome::EmptyBlock), &header);

@@ -229,3 +229,27 @@ pub(super) fn is_assignment(operator: &BinOp) -> bool {
     matches!(operator, AddAssign(_) | SubAssign(_) | MulAssign(_) | DivAssign(_) | RemAssign(_))
         || matches!(operator, BitAndAssign(_) | BitOrAssign(_) | BitXorAssign(_) | ShlAssign(_) | ShrAssign(_))
 }
+
+/// Returns true if a function has parameters, and its `body` names none of them.
+pub(super) fn ignores_parameters(signature: &syn::Signature, body: &syn::Block) -> bool {
+    #[derive(Default)]
+    struct Words(Vec<String>);
+    impl Visit<'_> for Words {
+        fn visit_ident(&mut self, word: &syn::Ident) {
+            self.0.push(word.to_string());
+        }
+
+        fn visit_macro(&mut self, call: &syn::Macro) {
+            super::definitions::add_words(call.tokens.clone(), &mut self.0);
+        }
+    }
+    let (mut parameters, mut used) = (Words::default(), Words::default());
+    for input in &signature.inputs {
+        match input {
+            syn::FnArg::Typed(typed) => parameters.visit_pat(&typed.pat),
+            syn::FnArg::Receiver(_) => parameters.0.push("self".to_owned()),
+        }
+    }
+    used.visit_block(body);
+    !signature.inputs.is_empty() && !parameters.0.iter().any(|name| used.0.contains(name))
+}

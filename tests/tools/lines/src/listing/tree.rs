@@ -32,7 +32,7 @@ pub(super) struct Group<'a> {
     pub(super) has_effect: bool,
     /// True if something inside is more than an accessor.
     pub(super) computes: bool,
-    /// True if this is or contains a call of a function that reads nothing, as one that is not written yet does.
+    /// True if this is or contains a call of a function that `ignores_inputs`.
     pub(super) ignores_inputs: bool,
     /// True if the caller is in another crate.
     pub(super) leaves_crate: bool,
@@ -103,19 +103,13 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
 
     /// `end` is the first hit after the `nodes`.
     fn group(&self, first: &'a Hit, mut nodes: Vec<Node<'a>>, end: Option<&Hit>) -> Group<'a> {
-        let (matters, computes) = match self.sources.probe(first.probe).kind {
-            Kind::Function { matters, computes, .. } => (matters, computes),
-            _ => (false, true),
+        let (matters, computes, ignores_inputs) = match self.sources.probe(first.probe).kind {
+            Kind::Function { matters, computes, ignores_inputs, .. } => (matters, computes, ignores_inputs),
+            _ => (false, true, false),
         };
         let last_event = end.map(|end| end.event);
         let has_effect = matters || last_event != Some(first.event);
         let end = end.map_or(u64::MAX, |end| end.order);
-        let is_function = matches!(self.sources.probe(first.probe).kind, Kind::Function { .. });
-        let reads_nothing = |node: &Node<'_>| {
-            let Node::Hit(hit) = node else { return false };
-            let kind = &self.sources.probe(hit.probe).kind;
-            matches!(kind, Kind::Step { .. } | Kind::Values { role: Role::Parameters | Role::Result, .. })
-        };
         let mut group = Group {
             first,
             nodes: Vec::new(),
@@ -124,7 +118,7 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
             assigns: false,
             has_effect,
             computes,
-            ignores_inputs: is_function && last_event == Some(first.event) && nodes.iter().all(reads_nothing),
+            ignores_inputs,
             leaves_crate: false,
             is_detail: false,
         };
@@ -143,6 +137,7 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
             }
         }
         let has_effect = group.has_effect || group.assigns;
+        let is_function = matches!(self.sources.probe(first.probe).kind, Kind::Function { .. });
         for node in &mut nodes {
             if let Node::Call(inner) = node {
                 inner.is_detail = is_function && !has_effect;
