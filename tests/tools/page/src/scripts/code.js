@@ -140,6 +140,8 @@ const readCode = (run, packed) => {
     const row = rowsByPlace(run).get(`${node} ${lineOfPlace(place)}`)?.findLast((other) => other.after < number && other.at <= at);
     if (row) running.set(number, row);
   }
+  // Another server's thread may be running when a check warns.
+  for (const { kind, number, server, node } of run.events) if (kind === "warning" && running.get(number)?.turn.node !== (server ?? node)) running.delete(number);
   for (const event of run.events) if (!BOOKKEEPING.has(event.kind)) running.get(event.number)?.turn.events.push(event);
 
   const first = rows[packed.start ?? -1];
@@ -164,8 +166,8 @@ const readCode = (run, packed) => {
     writesOf: ({ writes }) => pairsOf(writes).map(([row, text]) => ({ row: rows[row], text: texts[text] })),
     /** @type {(file: SourceFile, line: number) => CodeRow[]} */
     executionsOf: (file, line) => rows.filter((row) => row.line === line && row.file === file).sort((one, other) => one.order - other.order),
-    /** @type {(event: { number: number }) => CodeRow | undefined} Any thread may be running when a check warns. */
-    rowAt: ({ number }) => (run.eventOf(number)?.kind === "warning" ? undefined : running.get(number)),
+    /** @type {(event: { number: number }) => CodeRow | undefined} */
+    rowAt: ({ number }) => running.get(number),
     /** @type {(event: RunEvent) => CodeRow | undefined} */
     spawnerOf: ({ number }) => spawners.get(number),
     /** @type {(arrival: RunEvent) => CodeRow | undefined} */

@@ -164,7 +164,8 @@ const editorOf = (run, code, select) => {
 /** @type {(subject: CodeSubject, row?: CodeRow) => string} */
 const turnHeading = (subject, row) => {
   const { code, chosen, event } = subject;
-  const absence = code.mayLack(event.at) ? "This page has no code for this event." : "None of your code runs at this event.";
+  const isTestsVerdict = isFailure(subject) && event.node === null;
+  const absence = code.mayLack(event.at) && !isTestsVerdict ? "This page has no code for this event." : "None of your code runs at this event.";
   if (!row) return absence;
   const isSpawner = chosen.row === undefined && row === code.spawnerOf(event) && !code.rowAt(event) && !isFailure(subject);
   return isSpawner ? `Its thread was spawned by ${row.turn.heading}` : row.turn.heading;
