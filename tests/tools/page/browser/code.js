@@ -218,7 +218,7 @@ const leadsTo = (links, faulty) => async (page, _file, address) => {
     const decisive = await text(page, HEADING);
     const [line, pane] = await Promise.all(["#source .now", "#source"].map((it) => page.locator(it).boundingBox()));
     assert.ok(line && pane && line.y >= pane.y && line.y + line.height <= pane.y + pane.height, "the deciding line is in view");
-    for (const link of links) await click(page, ":is(#values, .of-origins) a", link);
+    for (const link of links) await click(page, ":is(#values, #stack, .of-origins) a", link);
     assert.notEqual(await text(page, HEADING), decisive, "the cause is in an earlier turn");
     assert.ok((await text(page, SELECTED)).includes(faulty), await text(page, SELECTED));
     assert.deepEqual(await page.evaluate(flawsOfLayout), []);
@@ -270,5 +270,5 @@ module.exports.planted = [
   ["planted/commit-not-restored.html", theMarkHasItsWordsAndNoValueFromAnotherTime],
   ["planted/old-snapshot-reply.html", theCitedTurnsAreOnThePage],
   ["planted/flag-not-cleared.html", leadsTo(["].busy"], "self.peers[peer].busy = true;")],
-  ["planted/old-snapshot-reply.html", leadsTo(["peer.matched = 5", "asked_in"], "reply.term, reply.term,")],
+  ["planted/old-snapshot-reply.html", leadsTo(["peer.matched = 5", "answered", "asked_in"], "reply.term, reply.term,")],
 ];

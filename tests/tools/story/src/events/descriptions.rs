@@ -66,10 +66,12 @@ pub fn words(record: &Record, event: &Event) -> String {
         What::Deadline(Some(due)) => format!("its election timer expires at {}", exactly(due)),
         What::Timer { waited } => format!("a timer expires after {} ms", waited.as_millis()),
         What::ThreadEnd => "ends".to_owned(),
-        What::Flow(action) if event.field("narration").is_none() => match TypedEvent::decode(event).received_index() {
-            Some(index) => format!("its service receives entry {index}"),
-            None => action_words(action).to_owned(),
-        },
+        What::Flow(action) if TypedEvent::decode(event).narration().is_none() => {
+            match TypedEvent::decode(event).received_index() {
+                Some(index) => format!("its service receives entry {index}"),
+                None => action_words(action).to_owned(),
+            }
+        }
         _ => logged::words(event),
     }
 }
