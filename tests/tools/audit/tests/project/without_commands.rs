@@ -15,9 +15,9 @@ const LOSSY: &str = "raft/scenarios/lossy.scenario";
 
 /// For each kind of decision: a test, its log, the words of a line that has one, and the flags that omit it.
 const KINDS: [[&str; 5]; 5] = [
-    ["unreliable_agree_2c", "calls", " lost (rules)", "--call", ""],
+    [LOSSY, "calls", " lost (link)", "--call", " loss"],
     [LOSSY, "calls", "(duplicated)", "--call", " duplicate"],
-    ["unreliable_agree_2c", "calls", " ms  yes, ", "--call", " delay"],
+    [LOSSY, "calls", " ms  yes, ", "--call", " delay"],
     ["reelection_2a", "calls", "request lost (cut link)", "--call", " cut"],
     ["basic_agree_2b", "threads", " is preempted (", "--switch", ""],
 ];
@@ -100,10 +100,11 @@ fn the_runs_agree_up_to_the_decision_and_the_saved_run_repeats_the_new_one() {
     omit_seeded_decisions(1);
 }
 
+/// `LAB_DECISIONS` sets how many.
 #[test]
-#[ignore = "takes several minutes"]
-fn fifty_decisions_of_each_kind_are_omitted() {
-    omit_seeded_decisions(50);
+#[ignore = "takes several seconds"]
+fn several_decisions_of_each_kind_are_omitted() {
+    omit_seeded_decisions(std::env::var("LAB_DECISIONS").map_or(5, |count| count.parse().unwrap()));
 }
 
 #[test]
