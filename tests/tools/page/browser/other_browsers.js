@@ -156,6 +156,7 @@ const usePages = async (driver, folder, name) => {
   await click("[data-move=into]");
   await expect("#stack", /^Call stackwith_state/);
   await click("[data-move=next]");
+  await click("[data-move=next]");
   await click("#values p > a");
   await expect("#inspector .of-value", / = .* at \w+\.rs:\d+/);
   await click("#source .now .number");
