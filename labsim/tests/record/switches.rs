@@ -25,7 +25,7 @@ fn compete(config: Config, kept: Kept) -> Outcome<()> {
                     drop(guard);
                     record::emit("yields", Vec::new);
                     thread::yield_now();
-                    record::emit("goes on", Vec::new);
+                    record::emit("continues", Vec::new);
                 }
             })
         });
