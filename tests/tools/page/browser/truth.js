@@ -28,8 +28,9 @@ const theFirstScreenIsCalm = async (page, file) => {
 
 /** @type {Use} */
 const theTimesStayInView = async (page) => {
-  await page.setViewportSize({ width: 683, height: 768 });
-  await drawn(page);
+  await page.setViewportSize({ width: 560, height: 768 });
+  assert.equal(await count(page, "#states .chart, #picture .of-chart"), 0, "the chart leaves its room to the nodes");
+  await click(page, "#chart");
   await page.locator("#scroll").evaluate((scroll) => scroll.scrollTo(scroll.scrollWidth, scroll.scrollTop));
   await drawn(page);
   assert.ok(await page.locator("#scroll").evaluate((scroll) => scroll.scrollLeft) > 50);

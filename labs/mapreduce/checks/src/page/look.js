@@ -25,7 +25,7 @@ path.done { stroke: var(--ink); stroke-width: 2; }
 #legend .part { display: inline-block; min-width: 10px; height: 17px; margin-right: 4px; vertical-align: top; }
 #legend .killed { margin-right: 4px; color: var(--red); }
 #legend span:has(.sentence) { white-space: normal; }
-.no-raft #states { min-height: 140px; }
+.no-raft #states:has(.chart) { min-height: 140px; }
 #states > .chart { font-size: 10.5px; line-height: 15px; }
 .slots-of-tasks { position: relative; height: 17px; text-align: center; }
 .slots-of-tasks > * { position: absolute; height: 17px; }

@@ -22,7 +22,9 @@ path.choice { stroke: var(--ink); }
 #legend span:has(.sentence) { white-space: normal; }
 /* Acceptors do not talk to each other. */
 #stage .wire { display: none; }
-.no-raft #states { min-height: 144px; }
+.no-raft #states:has(.chart) { min-height: 144px; }
+/* The names of the rows cover the rest of the gutter. */
+#states > .time { align-self: start; }
 #states > .chart { position: relative; display: flex; gap: 8px; overflow: visible; font-size: 10.5px; }
 .row-names { position: absolute; top: 44px; left: -62px; width: 62px; padding-left: 8px; background: var(--card); translate: var(--scrolled, 0px); }
 .row-names { color: var(--muted); line-height: 19px; white-space: pre; }

@@ -4,7 +4,7 @@
 // from the chosen event to the next.
 
 const ZOOMS = [1, 2, 4];
-const SWITCHES = ["notes", "heartbeats", "wide", "play", "diagram"];
+const SWITCHES = ["notes", "heartbeats", "wide", "chart", "play", "diagram"];
 
 // A history has no servers, and a file that cannot be read has no events.
 const canPlay = (run) => run.columns > 0 && run.events.length > 0;

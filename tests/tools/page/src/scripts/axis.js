@@ -61,7 +61,7 @@ const axisOf = (run, drawn, room, zoom = 1) => {
     }
     // The cross of a lost message is below its start, where the next label would stand.
     if (stub !== undefined) lastEnds.set(stub, y + 13);
-    if (gap > 12000) ticks.push({ y: y - 17, words: `+${Math.round(gap / 1000)} ms`, isGap: true });
+    if (gap > 12000) ticks.push({ y: y - 17, words: gap < 999500 ? `+${Math.round(gap / 1000)} ms` : `+${(gap / 1e6).toFixed(2)} s`, isGap: true });
     if (!heights.has(event.number) || heights.get(event.number) < y) heights.set(event.number, y);
     if (column !== undefined) ticks.push({ y, words: momentOf(run, event.at), isGap: false });
     owed += below;
@@ -110,12 +110,16 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   };
 };
 
+// The same time is repeated only at this distance, so that one of them is in view.
+const SAME_TIMES_APART = 160;
+
 // Ticks that do not touch each other; the length of a gap comes before a time.
 const spaced = (ticks) => {
   const kept = [];
   for (const tick of ticks.toSorted((a, b) => a.y - b.y || b.isGap - a.isGap)) {
     const free = kept.length === 0 ? Infinity : tick.y - kept.at(-1).y;
-    if (free >= (tick.isGap || kept.at(-1)?.isGap ? 15 : 40)) kept.push(tick);
+    const apart = tick.isGap || kept.at(-1)?.isGap ? 15 : tick.words === kept.at(-1)?.words ? SAME_TIMES_APART : 40;
+    if (free >= apart) kept.push(tick);
   }
   return kept;
 };

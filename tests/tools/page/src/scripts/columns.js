@@ -5,8 +5,23 @@
 
 const GUTTER = 62;
 
-// The least widths of columns. A picture that needs more room than the window has scrolls sideways.
-const WIDTHS = { closed: 50, server: 112, node: 88, client: 134, plain: 84, bare: 56, lanes: 150 };
+// A column gets its `wanted` width if there is room, and otherwise shrinks. Below the `least` widths, the picture scrolls
+// sideways.
+const WIDTHS = {
+  closed: { least: 50, wanted: 50 },
+  member: { least: 84, wanted: 112 },
+  node: { least: 50, wanted: 88 },
+  clients: { least: 70, wanted: 134 },
+  server: { least: 70, wanted: 84 },
+  plain: { least: 42, wanted: 84 },
+  lanes: { least: 76, wanted: 150 },
+};
+
+// Widens a column until the word in its head fits.
+const widthsWith = ({ least, wanted }, word = "", letterWidth) => {
+  const needed = Math.ceil(word.length * letterWidth) + 8;
+  return { least: Math.max(least, needed), wanted: Math.max(wanted, needed) };
+};
 
 // Gives each thing the first lane that is free from its begin to its end. The things are in the order of their begins.
 const packed = (things, spanOf) => {
@@ -40,7 +55,7 @@ const partiesOf = once((run) => {
   });
   const stems = grouped(livesOf(run).keys(), (node) => nameOf(run, node).replace(/\d+$/, ""));
   const others = [...stems].map(([stem, nodes]) => ({
-    name: stem === "C" ? "clients" : nodes.length > 1 ? `${stem}s` : stem,
+    name: stem === "C" ? "clients" : nodes.length > 1 ? `${stem}s` : nameOf(run, nodes[0]),
     isClients: stem === "C",
     nodes,
     lanes: packed(nodes, (node) => livesOf(run).get(node)),
@@ -54,28 +69,53 @@ const partyOf = (run, node) => partiesOf(run).find(({ nodes }) => nodes.includes
 // The party in which an event lies. A change of links lies where its sender is.
 const partyAt = (run, event) => partyOf(run, ["cut", "heal", "link"].includes(event.kind) ? event.from : serverOf(event, run.columns));
 
+// The nodes that publish values of their own.
+const publishersOf = once((run) => new Set(run.events.filter((event) => event.kind === "values").map((event) => event.server)));
+
 // The columns from left to right, if the parties with the names `open` are open.
 const layoutOf = (run, open) => {
-  const hasValues = new Set(run.events.filter((event) => event.kind === "values").map((event) => event.server));
   const columns = partiesOf(run).flatMap((party) => {
     const isClosed = party.canClose && !open.includes(party.name);
-    const hasState = !isClosed && (party.group?.is_raft || party.nodes.some((node) => hasValues.has(node)));
-    const least = WIDTHS[party.isClients ? "client" : !party.group ? "node" : hasState ? "server" : "closed"];
-    return (isClosed ? [party.nodes] : party.lanes).map((nodes) => ({ party, nodes, isClosed, least }));
+    const hasState = !isClosed && (party.group?.is_raft || party.nodes.some((node) => publishersOf(run).has(node)));
+    const kind = party.isClients ? "clients" : !party.group ? "node" : hasState ? "member" : "closed";
+    const widths = widthsWith(WIDTHS[kind], kind === "node" ? party.name : "", 7.5);
+    return (isClosed ? [party.nodes] : party.lanes).map((nodes) => ({ party, nodes, isClosed, widths }));
   });
   const places = new Map(columns.flatMap(({ nodes }, column) => nodes.map((node) => [node, column])));
   return { columns, columnOf: (node) => places.get(node) };
 };
 
-// Where the columns stand in a window of this width. Paper cannot scroll, so there the columns are made to fit.
-const geometryOf = (run, drawn, room, isOnPaper = false) => {
-  const start = GUTTER + (labOf(run).chart?.width ?? 0);
-  const leasts = drawn.columns?.map(({ least }) => least)
-    ?? [...Array(run.columns + drawn.clients.length).fill(labOf(run).chart ? WIDTHS.bare : WIDTHS.plain), ...(drawn.sharing.length > 0 ? [WIDTHS.lanes] : [])];
-  const needed = leasts.reduce((sum, least) => sum + least, 0);
-  const spare = room - start - needed;
-  const shareOf = (least) => (drawn.columns ? 1 / leasts.length : least / needed);
-  const widths = leasts.map((least) => (spare >= 0 ? least + spare * shareOf(least) : isOnPaper ? (least * (room - start)) / needed : least));
+const sumOf = (numbers) => numbers.reduce((sum, number) => sum + number, 0);
+
+// The least and the wanted width of each column.
+const columnWidthsOf = (run, drawn) => {
+  if (drawn.columns) return drawn.columns.map(({ widths }) => widths);
+  const ofNode = (node) => (groupOf(run, node)?.is_raft || publishersOf(run).has(node) ? WIDTHS.server : widthsWith(WIDTHS.plain, labOf(run).role?.(node), 6.6));
+  return [
+    ...Array.from({ length: run.columns }, (_, node) => ofNode(node)),
+    ...drawn.clients.map(() => WIDTHS.plain),
+    ...(drawn.sharing.length > 0 ? [WIDTHS.lanes] : []),
+  ];
+};
+
+// The width of a picture with the lab's chart, in which each column has its "least" or its "wanted" width.
+const pictureWidthOf = (run, drawn, which) => GUTTER + (labOf(run).chart?.width ?? 0) + sumOf(columnWidthsOf(run, drawn).map((widths) => widths[which]));
+
+// Where the columns stand in a window of this width. The lab's chart is optional if the nodes fit only without it, and
+// is then shown only on request. Paper cannot scroll, so there the columns are made to fit.
+const geometryOf = (run, drawn, room, { isOnPaper, wantsChart }) => {
+  const columns = columnWidthsOf(run, drawn);
+  const least = sumOf(columns.map((column) => column.least));
+  const wanted = sumOf(columns.map((column) => column.wanted));
+  const isChartOptional = !isOnPaper && GUTTER + least <= room && room < pictureWidthOf(run, drawn, "least");
+  const chart = isChartOptional && !wantsChart ? undefined : labOf(run).chart;
+  const start = GUTTER + (chart?.width ?? 0);
+  const available = isOnPaper ? room - start : Math.max(room - start, least);
+  const widths = columns.map((column) => {
+    if (available <= least) return (column.least * available) / least;
+    if (available < wanted) return column.least + ((column.wanted - column.least) * (available - least)) / (wanted - least);
+    return column.wanted + (available - wanted) * (drawn.columns ? 1 / columns.length : column.wanted / wanted);
+  });
   const lefts = widths.reduce((all, width) => [...all, all.at(-1) + width], [start]);
-  return { width: spare >= 0 || isOnPaper ? room : start + needed, leftOf: (at) => lefts[at], widthOf: (at) => widths[at] };
+  return { width: start + available, chart, isChartOptional, leftOf: (at) => lefts[at], widthOf: (at) => widths[at] };
 };

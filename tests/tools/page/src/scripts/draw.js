@@ -228,7 +228,7 @@ const pictureOf = (run, drawn, axis, colour) => {
   const guides = svg("g", {});
   target.classList.toggle("following", drawn.followed !== undefined);
   // The times stay in view while the picture scrolls sideways.
-  const backdrop = svg("rect", { class: "backdrop", width: GUTTER - 10, height: axis.height });
+  const backdrop = svg("rect", { class: "backdrop", x: -1, y: -1, width: GUTTER + 1, height: axis.height + 2 });
   const times = svg("g", {});
   times.append(backdrop, layers.get("ticks").group);
   target.replaceChildren(defs, guides, ...[...layers.values()].map((layer) => layer.group).filter((group) => !group.parentNode), pins, times);
@@ -243,7 +243,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     for (const [{ sent }, element] of layers.get("messages").shown) element.classList.toggle("cause", traced.has(sent.number));
   };
 
-  const draw = (top, { width, leftOf, widthOf }, height, chosen, left = 0, shownWidth = width) => {
+  const draw = (top, { width, chart, leftOf, widthOf }, height, chosen, left = 0, shownWidth = width) => {
     times.setAttribute("transform", `translate(${left})`);
     backdrop.setAttribute("visibility", left > 0 ? "inherit" : "hidden");
     const columnX = (at) => leftOf(at) + 18;
@@ -257,7 +257,7 @@ const pictureOf = (run, drawn, axis, colour) => {
         const [from, to] = [axis.heightOf(cut.from), cut.to ? axis.heightOf(cut.to) : axis.end];
         add("rect", { class: "cut", x: columnX(cut.column) - 16, y: from, width: Math.max(0, widthOf(cut.column) - 4), height: to - from });
       },
-      ticks: (add, tick) => add("text", { class: "quiet", x: 6, y: tick.y + 4 }, tick.words),
+      ticks: (add, tick) => add("text", { class: "quiet", x: 4, y: tick.y + 4 }, tick.words),
       bars: (add, bar) => drawBar(add, columnX(bar.column), widthOf(bar.column), bar),
       messages: (add, message) => drawMessage(add, columnX, message, message.sent === selected?.sent),
       // A click on a cross must not reach an arrow that passes behind it.
@@ -266,7 +266,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       notes: (add, note) => add(diamond(columnX(note.column) - 14, axis.heightOf(note.event))),
       marks: (add, mark) => drawMark(add, columnX(mark.column), Math.min(mark.isWide ? Infinity : widthOf(mark.column), width - leftOf(mark.column) - 6), mark, chosen),
     };
-    const now = `${width} ${left} ${shownWidth} ${chosen.event} ${chosen.step} ${chosen.rowNode} ${chosen.isOfOtherTurn}`;
+    const now = `${width} ${leftOf(0)} ${left} ${shownWidth} ${chosen.event} ${chosen.step} ${chosen.rowNode} ${chosen.isOfOtherTurn}`;
     const isNew = now !== last;
     last = now;
     let isChanged = isNew;
@@ -275,7 +275,8 @@ const pictureOf = (run, drawn, axis, colour) => {
         group.replaceChildren();
         shown.clear();
       }
-      const seen = inView[name](top - 20, top + height + 20);
+      const isOfChart = name === "strips" || name === "signs";
+      const seen = isOfChart && !chart ? new Set() : inView[name](top - 20, top + height + 20);
       for (const [thing, element] of shown) if (!seen.has(thing)) {
         element.remove();
         shown.delete(thing);
@@ -286,7 +287,7 @@ const pictureOf = (run, drawn, axis, colour) => {
         isChanged = true;
         if (event) element.dataset.event = event.number;
         if (thing.about) element.dataset.about = thing.about;
-        if (name === "strips" || name === "signs") element.classList.add("of-chart");
+        if (isOfChart) element.classList.add("of-chart");
         const isFollowed = thing.isFollowed || [event, ...thing.changes ?? []].some((own) => drawn.followed?.events.has(own));
         if (drawn.followed && (event || thing.about)) element.classList.add(isFollowed ? "followed" : "dimmed");
         if (name === "messages" && traced.has(event.number)) element.classList.add("cause");

@@ -49,7 +49,7 @@
  * @property {string} [style] CSS, which comes after that of the page.
  * @property {{ look: string, sign?: string, words: string }[][]} [legend] Lines of the legend. An entry is a sample with
  *   the CSS classes `look` and the text `sign`, followed by its words.
- * @property {Chart} [chart] A chart between the times and the nodes.
+ * @property {Chart} [chart] A chart between the times and the nodes. If the nodes need its room, a button shows it.
  * @property {(event: RunEvent) => string[] | undefined} [labels] The words at the mark of an event with a narration, in
  *   forms from long to short. The page takes the first form that fits. The first form names an event without a narration.
  * @property {{ noun: string, all: Thing[] }} [things] What a reader can follow besides calls, such as ballots.
@@ -157,10 +157,9 @@ const showLabLook = (run) => {
 
 /**
  * The cell above the lab's chart, in a list that is empty without a chart.
- * @type {(run: Run, event: RunEvent) => Element[]}
+ * @type {(chart: Chart | undefined, event: RunEvent) => Element[]}
  */
-const chartCells = (run, event) => {
-  const { chart } = labOf(run);
+const chartCells = (chart, event) => {
   if (!chart) return [];
   const cell = html("div", "chart");
   cell.append(...(chart.head?.(event) ?? []));

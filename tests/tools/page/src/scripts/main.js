@@ -26,14 +26,20 @@ const start = () => {
   };
 
   const measure = (width = scroll.clientWidth, isOnPaper = false) => {
-    geometry = geometryOf(run, drawn, width, isOnPaper);
+    geometry = geometryOf(run, drawn, width, { isOnPaper, wantsChart: view.chart });
+    document.getElementById("chart").hidden = !geometry.isChartOptional;
     logs.measure(isOnPaper ? width : undefined);
     document.getElementById("paper").style.minWidth = geometry.width > width ? `${geometry.width}px` : "";
     if (drawn.columns) showBands(run, drawn, geometry, toggle);
   };
 
-  // The inspector moves below the story if the diagram needs its room.
-  const fitPanes = () => document.body.classList.toggle("broad", !code && !drawn.columns && geometryOf(run, drawn, 0).width > innerWidth * 0.55 - 36);
+  // If the diagram needs more room, the inspector moves below the story, or the editor becomes narrower. Opening a group
+  // moves neither.
+  const fitPanes = () => {
+    const wanted = drawn.columns ? pictureWidthOf(run, layoutOf(run, []), "wanted") : pictureWidthOf(run, drawn, "wanted");
+    document.body.classList.toggle("broad", !code && wanted > innerWidth * 0.55 - 36);
+    document.body.style.setProperty("--diagram", `${wanted}px`);
+  };
 
   const layOut = (wanted) => {
     if (JSON.stringify(wanted) === JSON.stringify(view)) return;
@@ -232,6 +238,7 @@ const start = () => {
     t: () => change({ notes: !view.notes }), h: () => change({ heartbeats: !view.heartbeats }), w: () => change({ wide: !view.wide }),
     c: () => followNext(1), C: () => followNext(-1), "?": () => openDialog("help"),
     ...(run.hasNamedGroups && { g: toggleChosen }),
+    ...(labOf(run).chart && { b: () => change({ chart: !view.chart }) }),
     d: () => document.getElementById("inspector").focus(), l: () => {
       document.getElementById("entry").focus();
       document.getElementById("entry").select();

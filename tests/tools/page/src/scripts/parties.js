@@ -23,7 +23,7 @@ const showBands = (run, drawn, geometry, toggle) => {
     }
     return sized(band, own.reduce((sum, at) => sum + geometry.widthOf(at), 0));
   });
-  const { chart } = labOf(run);
+  const { chart } = geometry;
   const ofChart = chart ? [sized(html("span", "", chart.title), chart.width)] : [];
   target.replaceChildren(sized(html("span"), GUTTER), ...ofChart, ...bands);
   target.children[focused]?.focus({ preventScroll: true });
@@ -56,11 +56,11 @@ const closedCell = (run, drawn, { party, nodes }, { number }, { lives, down, pau
   return cell;
 };
 
-// How many nodes share a closed column, or the node that has an open column at the moment.
-const othersCell = (run, { nodes, isClosed }, { number }, { down }) => {
+// How many nodes share a closed column, or the node that has an open column at the moment, unless its band names it.
+const othersCell = (run, { party, nodes, isClosed }, { number }, { down }) => {
   const node = nodes.findLast((other) => livesOf(run).get(other)[0] <= number) ?? nodes[0];
   const cell = html("div");
   if (isClosed) cell.append(html("div", "values", `${nodes.length} nodes`));
-  else cell.append(html("b", "narrow", nameOf(run, node)), html("div", "values", down[node] ? "down" : ""));
+  else cell.append(html("b", "narrow", party.canClose || party.isClients ? nameOf(run, node) : ""), html("div", "values", down[node] ? "down" : ""));
   return cell;
 };

@@ -4,7 +4,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
   const target = document.getElementById("states");
   // Its height is fixed, so that the picture does not move under the pointer.
   // The lines that a cell has beside those of Raft.
-  target.style.setProperty("--lines", (run.header.groups && !drawn.columns ? 1 : 0) + run.events.reduce((most, event) => Math.max(most, event.kind === "values" && event.names ? Math.min(event.names.length, 8) : 0), 0));
+  target.style.setProperty("--lines", run.events.reduce((most, event) => Math.max(most, event.kind === "values" && event.names ? Math.min(event.names.length, 8) : 0), 0));
   target.classList.toggle("notes", hasDisks(run) || run.events.some(({ kind }) => kind === "pause"));
   // What contradicts each other, and must be looked at.
   const facts = run.header.story.facts ?? [];
@@ -18,6 +18,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
     const widths = drawn.columns?.flatMap(({ party, isClosed }, at) => (party.group?.is_raft && !isClosed ? [geometry.widthOf(at)] : [])) ?? [geometry.widthOf(0)];
     const isNarrow = widths.some((width) => width < ONE_LINE);
     target.classList.toggle("narrow", isNarrow);
+    target.classList.toggle("tight", widths.some((width) => width < WIDTHS.server.wanted));
     const state = stateAt(to);
     const { lives, down, paused, values: published } = state;
     const before = stateAt(from, true).lives;
@@ -29,7 +30,6 @@ const statesOf = (run, drawn, stateAt, colour) => {
       const group = groupOf(run, server);
       // The name of a group stands above its servers.
       const name = html("b", "", nameOf(run, server).slice(group?.name ? group.name.length + 1 : 0));
-      if (run.header.groups && !drawn.columns) name.prepend(html("small"));
       cell.append(name);
       cell.classList.toggle("border", server > 0 && group?.first !== groupOf(run, server - 1)?.first);
       const pairs = published[server].map(([name, value]) => Object.assign(html("div", "values", `${name} ${value}`), { title: `${name} ${value}` }));
@@ -70,15 +70,16 @@ const statesOf = (run, drawn, stateAt, colour) => {
         cell.classList.toggle("border", column.party !== drawn.columns[at - 1]?.party);
         return sized(cell, room);
       });
-      return target.replaceChildren(time, ...chartCells(run, now), ...cells);
+      return target.replaceChildren(time, ...chartCells(geometry.chart, now), ...cells);
     }
     const cells = lives.map((_, server) => serverCell(server, geometry.widthOf(server)));
     const clients = drawn.clients.map((client) => {
       const cell = html("div");
-      cell.append(htmlWith("b", "", run.header.groups && html("small"), `C${client}`), html("div", "values", "client"));
+      cell.append(html("b", "", `C${client}`), html("div", "values", "client"));
       return cell;
     });
-    if (drawn.sharing.length > 0) clients.push(htmlWith("div", "", html("b", "", "clients"), html("div", "values", drawn.sharing.map((client) => `C${client}`).join(" "))));
-    target.replaceChildren(time, ...chartCells(run, now), ...[...cells, ...clients].map((cell, at) => sized(cell, geometry.widthOf(at))));
+    const sharing = drawn.sharing.map((client) => `C${client}`).join(" ");
+    if (sharing) clients.push(htmlWith("div", "", html("b", "", "clients"), Object.assign(html("div", "values", sharing), { title: sharing })));
+    target.replaceChildren(time, ...chartCells(geometry.chart, now), ...[...cells, ...clients].map((cell, at) => sized(cell, geometry.widthOf(at))));
   };
 };
