@@ -42,6 +42,12 @@ const flawsOfLayout = () => {
       if (box.right > Number(element.closest("svg")?.getBoundingClientRect().right) + 1) flaws.push(`cut off: ${nameOf(element)}`);
     });
   }
+  const overlap = (/** @type {DOMRect} */ one, /** @type {DOMRect} */ other) => one.left < other.right - 1 && other.left < one.right - 1
+    && one.top < other.bottom - 3 && other.top < one.bottom - 3;
+  const bars = visible("#picture rect:is([width='18'], [width='14']):not(.of-chart *)").map((bar) => bar.getBoundingClientRect());
+  for (const label of visible("#picture text:not(.pin-number, .plate + *, .backdrop + g *)")) {
+    if (bars.some((bar) => overlap(label.getBoundingClientRect(), bar))) flaws.push(`a bar shows through ${nameOf(label)}`);
+  }
   return flaws;
 };
 

@@ -17,11 +17,16 @@ const SPILLING_MAX = 18;
 // The first of some forms of a text that has room. If none has, the last one loses its end.
 const fitting = (forms, room) => forms.map(plain).find((form) => form.length <= room) ?? clipped(plain(forms.at(-1)), room);
 
-// Words beside a lifeline. If they are too long for their column, they are shown only while they cover nothing.
-const sideLabel = (className, forms, room, spot) => {
+// Words on the right of a lifeline, where `room` characters fit. If they are too long for that, they are shown only while
+// they cover nothing, and may move to the spot `opposite` on the left, where `opposite.room` characters fit.
+const sideLabel = (className, forms, room, spot, opposite) => {
   const words = fitting(forms, Math.max(room, 0));
-  if (forms.some((form) => plain(form) === words) || room >= SPILLING_MAX) return svg("text", { ...spot, class: className }, words);
-  return arrowLabel(className, fitting([forms.at(-1)], SPILLING_MAX), { rank: 1, spots: [spot] });
+  const spill = Math.max(SPILLING_MAX, opposite?.room ?? 0);
+  // At the right edge, a longer form on the left is better than the shortest one.
+  const acceptable = room < SPILLING_MAX && spill > SPILLING_MAX && forms.length > 1 ? forms.slice(0, -1) : forms;
+  if (acceptable.some((form) => plain(form) === words) || room >= spill) return svg("text", { ...spot, class: className }, words);
+  const spots = [{ ...spot, before: 0 }, ...(opposite ? [{ x: opposite.x, y: spot.y, before: 1 }] : [])];
+  return arrowLabel(className, fitting(acceptable.slice(-1), spill), { rank: 1, spots, isNeeded: true });
 };
 
 // Things by how far down they are, so that each frame looks only at those in view. `placeOf` says from where to where.
@@ -89,7 +94,7 @@ const pictureOf = (run, drawn, axis, colour) => {
   const drawBar = (add, x, room, bar) => {
     const width = { leader: 18, candidate: 14, follower: 4, down: 8, paused: 8, call: 14 }[bar.look];
     const from = axis.heightOf(bar.from);
-    const shape = { x: x - width / 2, y: from, width, height: Math.max(2, endOf(bar) - from) };
+    const shape = { x: x - width / 2, y: from, width, height: Math.max(2, endOf(bar) - from), class: "period" };
     if (bar.slot !== undefined) {
       const d = `M${x + 14 + bar.slot * Math.min(room - 36, 130)} ${from}v${shape.height}`;
       add("path", { class: bar.isNotable ? "thin notable" : "thin", d });
@@ -100,9 +105,9 @@ const pictureOf = (run, drawn, axis, colour) => {
       add("path", { class: "thin", d });
       return add("path", { class: "reach", d });
     }
-    if (bar.look === "call") return add("rect", { ...shape, class: bar.isNotable ? "call notable" : "call" });
+    if (bar.look === "call") return add("rect", { ...shape, class: bar.isNotable ? "period call notable" : "period call" });
     const fill = bar.look === "down" ? "var(--muted)" : colour(bar.term);
-    if (bar.look === "paused") return add("rect", { ...shape, fill: "none", stroke: fill, "stroke-dasharray": "3 2", class: "paused" });
+    if (bar.look === "paused") return add("rect", { ...shape, fill: "none", stroke: fill, "stroke-dasharray": "3 2", class: "period paused" });
     if (bar.look === "candidate") return add("rect", { ...shape, fill: hatched(fill, 1.8), stroke: fill });
     return add("rect", { ...shape, fill: bar.look === "down" ? hatched(fill, 1) : fill });
   };
@@ -128,7 +133,9 @@ const pictureOf = (run, drawn, axis, colour) => {
     const operation = !drawn.columns && sent.leg === "request" && operationAt(run, sent);
     // A request is named after its call, unless it is only one of that call's phases.
     const isWholeCall = operation && operation.rpcs.at(-1).request.sent.method === sent.method && !activeClientsOf(run).has(sent.from);
-    const saying = message.words ?? (isWholeCall ? clipped(operationName(run, operation.invoke), 34) : sent.leg === "reply" && !sent.label && sent.says ? clipped(sent.says) : sayingOf(sent));
+    const callName = isWholeCall && clipped(operationName(run, operation.invoke), 34);
+    const hasRoom = callName && (isChosen || callName.length * 6.6 + 6 < Math.abs(endOf(sent.to, -towards) - x));
+    const saying = message.words ?? (hasRoom ? callName : sent.leg === "reply" && !sent.label && sent.says ? clipped(sent.says) : sayingOf(sent));
     const rankOf = (fate) => (isChosen ? 0 : message.hasWords ? 1 : fate ? 2 : sent.leg === "request" ? 3 : 4);
     const term = sent.term ?? 0;
     const style = `--c:${sent.is_repetition ? "var(--red)" : colour(term)}`;
@@ -145,10 +152,12 @@ const pictureOf = (run, drawn, axis, colour) => {
       const words = [(isWordy || (fate && message.words)) && saying, fate].filter(Boolean).join(", ");
       // Between two parties, the label is halfway.
       const share = labelShare(message.words ? 1 : Math.abs(drawn.columnOf(sent.to) - drawn.columnOf(sent.from)), endY - y);
-      const spotAt = (part) => ({ x: endX + (x - endX) * part, y: endY + (y - endY) * part - 5 });
+      const spotAt = (part) => ({ x: endX + (x - endX) * part, y: endY + (y - endY) * part - 5, before: 0.5 });
       const spots = (rankOf(fate) < 3 ? [share, 0.5, 0.3, 0.7, 0.15, 0.85] : [share]).map(spotAt);
-      if (rankOf(fate) < 2) spots.push(...spots.map((spot) => ({ ...spot, y: spot.y + 19 })));
-      if (words) add(arrowLabel("saying", words, { rank: rankOf(fate), spots }));
+      // If the bars leave no room along the arrow, its label continues it at the head or at the tail.
+      const beyond = [{ x: endX + 23 * towards, y: endY + 4, before: towards > 0 ? 0 : 1 }, { x: x - 23 * towards, y: y + 4, before: towards > 0 ? 1 : 0 }];
+      if (rankOf(fate) < 2) spots.push(...spots.map((spot) => ({ ...spot, y: spot.y + 19 })), ...beyond);
+      if (words) add(arrowLabel("saying", words, { rank: rankOf(fate), spots, isNeeded: rankOf(fate) < 3 }));
     }
     if (arrived.length > 0) return;
     const { cx: endX, cy: endY } = stubOf(columnX, message);
@@ -157,8 +166,8 @@ const pictureOf = (run, drawn, axis, colour) => {
     const why = (isChosen || axis.stretch > 1.5) && lost?.why;
     const request = isWordy && sent.leg === "request" && !drawn.columns && `${saying}, to ${nameOf(run, sent.to)}`;
     const words = message.hasWords ? `${message.words}${lost ? ", lost" : ""}` : [request, why].filter(Boolean).join(", ");
-    const spots = (rankOf(why) < 2 ? [4, 17, -9] : [4, 12]).map((below) => ({ x: endX + 9 * towards, y: endY + below }));
-    if (words) add(arrowLabel(`saying ${towards > 0 ? "after" : "before"}`, words, { rank: rankOf(why), spots, avoidsArrows: rankOf(why) > 1 }));
+    const spots = (rankOf(why) < 2 ? [4, 17, -9] : [4, 12]).map((below) => ({ x: endX + 9 * towards, y: endY + below, before: towards > 0 ? 0 : 1 }));
+    if (words) add(arrowLabel("saying", words, { rank: rankOf(why), spots, isNeeded: rankOf(why) < 3, avoidsArrows: rankOf(why) > 1 }));
     const cross = `M${endX - 4} ${endY - 4}l8 8m0 -8l-8 8`;
     const tip = `M${endX} ${endY}l${-7 * towards} -6m${7 * towards} 6l${-8 * towards} 2`;
     add("path", { class: "message lost cross", "stroke-dasharray": "none", d: lost ? cross : tip });
@@ -166,7 +175,7 @@ const pictureOf = (run, drawn, axis, colour) => {
 
   const diamond = (x, y) => svg("path", { class: "note", d: `M${x} ${y - 4}l4 4l-4 4l-4 -4Z` });
 
-  const drawMark = (add, x, width, mark, chosen) => {
+  const drawMark = (add, x, [roomBefore, width], mark, chosen) => {
     const y = axis.heightOf(mark.event);
     const at = mark.changes.map((event) => stepOf.get(event.number)).find((step) => step !== undefined);
     const isWrong = run.header.verdict === "fail" && at === steps.length - 1;
@@ -176,8 +185,10 @@ const pictureOf = (run, drawn, axis, colour) => {
       ? svg("circle", { class: "mark", cx: x + (mark.lane ?? 0), cy: y, r: mark.lane === undefined ? 4.5 : 3 })
       : svg("rect", { class: "mark stores", style: `--c:${colour(mark.term)}`, x: x - 5, y: y - 5, width: 10, height: 10 });
     if (at === undefined) add(shape);
-    const room = Math.floor((width - 34 - (mark.indent ?? 0)) / (names ? 8 : 7.3));
-    add(sideLabel(isWarning ? `${names} warning` : mark.isWide ? `${names} across` : names, mark.labels, room, { x: x + 20 + (mark.indent ?? 0), y: y + 4 }));
+    const letterWidth = names ? 8 : 7.3;
+    const room = Math.floor((width - 34 - (mark.indent ?? 0)) / letterWidth);
+    const opposite = roomBefore > 0 ? { x: x - 16, room: mark.isWide ? Math.floor(roomBefore / letterWidth) : 0 } : undefined;
+    add(sideLabel(isWarning ? `${names} warning` : mark.isWide ? `${names} across` : names, mark.labels, room, { x: x + 20 + (mark.indent ?? 0), y: y + 4 }, opposite));
   };
 
   // A failure that lasts has a red line from its begin.
@@ -223,7 +234,7 @@ const pictureOf = (run, drawn, axis, colour) => {
   };
 
   // A layer for each sort of thing: what comes into view is added, and what has left it is removed.
-  const layers = new Map(["cuts", "strips", "signs", "bars", "messages", "crosses", "beats", "notes", "marks", "ticks"].map((name) => [name, { group: svg("g", {}), shown: new Map() }]));
+  const layers = new Map(["strips", "signs", "bars", "messages", "crosses", "beats", "notes", "marks", "cuts", "ticks"].map((name) => [name, { group: svg("g", {}), shown: new Map() }]));
   const pins = svg("g", {});
   const guides = svg("g", {});
   target.classList.toggle("following", drawn.followed !== undefined);
@@ -264,7 +275,13 @@ const pictureOf = (run, drawn, axis, colour) => {
       crosses: (add, message) => add("circle", { class: "target", r: 7, ...stubOf(columnX, message) }),
       beats: (add, beat) => add(sideLabel("quiet", [...beat.labels, ...beat.shortLabels], Math.floor(Math.min(widthOf(beat.column) - 20, width - leftOf(beat.column) - 36) / 6.9), { x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 })),
       notes: (add, note) => add(diamond(columnX(note.column) - 14, axis.heightOf(note.event))),
-      marks: (add, mark) => drawMark(add, columnX(mark.column), Math.min(mark.isWide ? Infinity : widthOf(mark.column), width - leftOf(mark.column) - 6), mark, chosen),
+      marks: (add, mark) => {
+        const isLast = leftOf(mark.column + 1) > width - 1;
+        const after = Math.min(mark.isWide ? Infinity : widthOf(mark.column), width - leftOf(mark.column) - 6);
+        // On its left, only a label that has no column on its right, or a row of its own, is not mistaken for another node's.
+        const before = mark.isWide || isLast ? leftOf(mark.column) - leftOf(0) : 0;
+        drawMark(add, columnX(mark.column), [before, after], mark, chosen);
+      },
     };
     const now = `${width} ${leftOf(0)} ${left} ${shownWidth} ${chosen.event} ${chosen.step} ${chosen.rowNode} ${chosen.isOfOtherTurn}`;
     const isNew = now !== last;
@@ -300,19 +317,21 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (isChanged) placeLabels(target, width);
   };
 
+  // True if a line separates a column from the one before it: around each open party, or else after each group.
+  const hasBorder = (at) => {
+    if (!drawn.columns) return at < servers && groupOf(run, at)?.first !== groupOf(run, at - 1)?.first;
+    const sides = drawn.columns.slice(at - 1, at + 1);
+    return sides[0].party !== sides[1].party && sides.some(({ party, isClosed }) => party.canClose && !isClosed);
+  };
+
   const drawOverlay = (columnX, { width, leftOf, widthOf }, chosen, selected, { left, shownWidth }) => {
     pins.replaceChildren();
     const add = adderTo(pins);
-    // A line before each group but the first, and before the clients.
-    for (let node = 1; node < servers && run.header.groups && !drawn.columns; node += 1) {
-      if (groupOf(run, node) !== groupOf(run, node - 1)) add("path", { class: "border", d: `M${columnX(node) - 18} 0V${axis.height}` });
-    }
     // Each node has a lifeline, also while it has no bar.
     const columns = drawn.columns ?? Array.from({ length: servers + drawn.clients.length + Math.min(1, drawn.sharing.length) }, () => ({}));
-    guides.replaceChildren(...columns.flatMap(({ party }, at) => [
+    guides.replaceChildren(...columns.flatMap((_, at) => [
       svg("path", { class: "guide", d: `M${columnX(at)} 0V${axis.end}` }),
-      ...(at > 0 && party && party !== drawn.columns[at - 1].party && [at - 1, at].some((side) => drawn.columns[side].party.canClose && !drawn.columns[side].isClosed)
-        ? [svg("path", { class: "border", d: `M${leftOf(at)} 0V${axis.height}` })] : []),
+      ...(at > 0 && hasBorder(at) ? [svg("path", { class: "border", d: `M${leftOf(at)} 0V${axis.height}` })] : []),
     ]));
     const cursor = run.eventOf(chosen.event);
     // The selected message is drawn even if the picture otherwise leaves it out.
