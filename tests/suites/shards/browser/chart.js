@@ -2,6 +2,7 @@
 "use strict";
 const assert = require("node:assert/strict");
 const { band, click, count, drawn, eventsOfKind, goTo, names, openParties, press, text, texts } = require("../../../tools/page/browser/reader.js");
+const { nothingIsCutOff } = require("../../../tools/page/browser/small_window.js");
 
 const theChartShowsAMove = async (page, file, address) => {
   const [freeze, install, deletion] = await eventsOfKind(page, "shard");
@@ -87,7 +88,15 @@ const aClosedGroupIsDown = async (page, file, address) => {
   assert.equal(downs[0], crashes[1].number, "the bar changes when the majority is gone");
 };
 
+const aClosedGroupHasOneColor = async (page) => {
+  await press(page, "End");
+  const colorsOf = (selector) => page.locator(selector).evaluateAll((all) => all.map((element) => getComputedStyle(element).backgroundColor));
+  assert.deepEqual(await colorsOf("#states .closed .pill"), await colorsOf("#bands button:text-matches('^g')"));
+};
+
 const uses = [
+  ["red/step_session_moves_4a.html", aClosedGroupHasOneColor],
+  ["red/step_session_moves_4a.html", nothingIsCutOff],
   ["red/step_session_moves_4a.html", theChartShowsAMove],
   ["red/step_session_moves_4a.html", aCallIsFollowedAcrossAMove],
   ["red/step_late_install_4a.html", lateStepsHaveTheirOwnSigns],

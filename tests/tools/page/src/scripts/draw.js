@@ -92,7 +92,8 @@ const pictureOf = (run, drawn, axis, colour) => {
   };
 
   const drawBar = (add, x, room, bar) => {
-    const width = { leader: 18, candidate: 14, follower: 4, down: 8, paused: 8, call: 14 }[bar.look];
+    // A closed group nearly always has a leader, and the labels of many messages cross its column.
+    const width = { leader: bar.tint ? 8 : 18, candidate: 14, follower: 4, down: 8, paused: 8, call: 14 }[bar.look];
     const from = axis.heightOf(bar.from);
     const shape = { x: x - width / 2, y: from, width, height: Math.max(2, endOf(bar) - from), class: "period" };
     if (bar.slot !== undefined) {
@@ -106,7 +107,8 @@ const pictureOf = (run, drawn, axis, colour) => {
       return add("path", { class: "reach", d });
     }
     if (bar.look === "call") return add("rect", { ...shape, class: bar.isNotable ? "period call notable" : "period call" });
-    const fill = bar.look === "down" ? "var(--muted)" : colour(bar.term);
+    if (bar.tint && bar.look === "leader") return add("rect", { ...shape, fill: bar.tint, stroke: "var(--muted)" });
+    const fill = bar.look === "down" || bar.tint ? "var(--muted)" : colour(bar.term);
     if (bar.look === "paused") return add("rect", { ...shape, fill: "none", stroke: fill, "stroke-dasharray": "3 2", class: "period paused" });
     if (bar.look === "candidate") return add("rect", { ...shape, fill: hatched(fill, 1.8), stroke: fill });
     return add("rect", { ...shape, fill: bar.look === "down" ? hatched(fill, 1) : fill });

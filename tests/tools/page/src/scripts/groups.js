@@ -13,7 +13,8 @@ const closedWords = (run, { column: node, event, changes, labels }) => {
 };
 
 // The bars of a closed group: down while no majority is up, and otherwise as its latest leader, or else its candidate.
-const closedBars = (column, { party }, ofServers) => {
+const closedBars = (run, column, { party }, ofServers) => {
+  const tint = labOf(run).tint?.(party.group);
   const bars = [];
   const now = new Map();
   for (const next of ofServers.toSorted((a, b) => a.from.number - b.from.number)) {
@@ -25,7 +26,7 @@ const closedBars = (column, { party }, ofServers) => {
     const last = bars.at(-1);
     if (last?.look === look && last.term === term) continue;
     if (last) last.to = next.from;
-    bars.push({ column, look, term, from: next.from, to: null });
+    bars.push({ column, look, term, tint, from: next.from, to: null });
   }
   return bars;
 };
@@ -118,7 +119,7 @@ const groupsDrawnOf = (run, view) => {
   const cuts = merged(changes.cuts, closedCuts).filter(({ from, to }) => to?.at !== from.at);
   return {
     ...layout, marks, cuts, messages, followed,
-    bars: [...merged(changes.bars, closedBars), ...ofCalls.bars],
+    bars: [...merged(changes.bars, (...given) => closedBars(run, ...given)), ...ofCalls.bars],
     notes: changes.notes.filter(isApart).map(moved),
     beats: counted(run, kept.heartbeats, marks, messages, cuts).map(moved),
     isolated: changes.cuts,

@@ -56,7 +56,8 @@
  * @property {(event: RunEvent) => string | undefined} [about] More words about a mark, for the inspector and the pointer.
  * @property {(node: number) => string | undefined} [role] The word after the name of a node, above its column. It does
  *   not apply to Raft's servers, to clients with recorded calls, or to nodes outside of named groups.
- * @property {(group: ServerGroup) => string | undefined} [tint] The CSS colour behind a group's name.
+ * @property {(group: ServerGroup) => string | undefined} [tint] The CSS colour of a closed group, which replaces the
+ *   colours of its terms.
  * @property {(call: ClientCall) => CallNotes | undefined} [call] What the lab knows about a client's call.
  * @property {{ words: string, headings: string[] }} [notableCalls] The calls WORDS have these headings in the menu.
  * @property {(sent: RunEvent) => { label: string, line: string } | undefined} [reply] The words for a reply to a client:

@@ -14,7 +14,7 @@ const showBands = (run, drawn, geometry, toggle) => {
     const own = [...drawn.columns.keys()].filter((at) => drawn.columns[at].party === party);
     const { isClosed } = drawn.columns[own[0]];
     const band = html(party.canClose ? "button" : "span", "", party.name);
-    const tint = party.group && labOf(run).tint?.(party.group);
+    const tint = isClosed && party.group && labOf(run).tint?.(party.group);
     if (tint) band.style.background = tint;
     if (party.canClose) {
       band.ariaExpanded = !isClosed;
@@ -43,7 +43,9 @@ const closedCell = (run, drawn, { party, nodes }, { number }, { lives, down, pau
     const forms = leader === undefined ? [`no leader \u00b7 term ${term}`, `no leader t${term}`, `\u2013 t${term}`]
       : [`${nameIn(leader)} leads \u00b7 term ${term}`, `${nameIn(leader)} leads t${term}`, `${nameIn(leader)} t${term}`];
     const pill = html("span", `pill ${leader === undefined ? "candidate" : "leader"}`, forms.find((form) => form.length * 7.6 + 16 <= room) ?? forms.at(-1));
-    pill.style.setProperty("--c", colour(term));
+    const tint = labOf(run).tint?.(party.group);
+    pill.style.setProperty("--c", tint ? "var(--muted)" : colour(term));
+    if (tint) Object.assign(pill.style, { background: tint, color: "var(--ink)" });
     pill.title = forms[0];
     cell.append(pill);
   } else if (!party.group.is_raft) cell.append(html("div", "values", `${nodes.filter((node) => !down[node]).length} up`));

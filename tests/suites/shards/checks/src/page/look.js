@@ -12,6 +12,7 @@ const STYLE = `
 .owners .frozen { background-position: bottom; background-size: 100% 8px; background-repeat: no-repeat; padding-bottom: 6px; outline: 1px solid var(--ink); }
 .strip { display: inline-block; width: 16px; height: 14px; margin-right: 5px; background-color: var(--g1); vertical-align: -2px; }
 .strip.both { border-right: 8px solid var(--g2); }
+.bar.closed { width: 8px; border: 1px solid var(--muted); background: var(--g1); }
 .sign { display: inline-block; width: 16px; margin-right: 4px; border: 1px solid var(--ink); border-radius: 50%; color: var(--ink); font: 700 10.5px/14px system-ui, sans-serif; text-align: center; }
 .sign.first { border-radius: 2px; background: var(--ink); color: var(--card); }
 .sign.refused { background: linear-gradient(135deg, transparent 46%, var(--ink) 46% 54%, transparent 54%); }
@@ -40,5 +41,6 @@ const LEGEND = [
     { look: "sign refused", sign: "F", words: "outdated and rejected" },
     { look: "sign outdated", sign: "F!", words: "outdated but accepted" },
   ],
+  [{ look: "bar closed", words: "a closed group with a leader, in the group's color" }],
   [{ look: "bar thin", words: "a call" }, { look: "bar notable", words: "a call across a move" }],
 ];
