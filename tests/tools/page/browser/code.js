@@ -242,6 +242,14 @@ const theMarkHasItsWordsAndNoValueFromAnotherTime = async (page) => {
   assert.doesNotMatch(await text(page, "#values"), /Command/, "the loop around this line has not yet ended");
 };
 
+/** @type {Use} */
+const aCallByTheTestHasItsPinOnItsServer = async (page, _file, address) => {
+  const call = (await eventsOf(page, "call")).find(({ server }) => server > 0);
+  await openChanged(page, address, ({ header }) => header.story.steps.splice(0, Infinity, { event: call?.number, text: "A client submits" }), "step=1");
+  const [pin, line] = await Promise.all(["#picture .pin", `#picture .guide >> nth=${call?.server}`].map((it) => page.locator(it).boundingBox()));
+  assert.ok(pin && line && pin.x < line.x && line.x < pin.x + pin.width);
+};
+
 const SHORT = { test: "basic_agree_2b", seed: 0, why: ["--call", "1"] };
 
 /** @type {[import("./write_page.js").PassingRun, Use][]} */
@@ -250,6 +258,7 @@ module.exports.uses = [
   [SHORT, anArrowLeadsToItsHandlerAndAValueToItsSender],
   [SHORT, aValueShowsTheWritesOfItsField],
   [SHORT, aCallByTheTestShowsTheCodeThatItRuns],
+  [SHORT, aCallByTheTestHasItsPinOnItsServer],
   [SHORT, aNumberListsTheExecutionsOfItsLine],
   [SHORT, theStateIsThatAtTheEndOfTheSection],
   [SHORT, eventsAndTurnsNeedNotHaveEachOther],

@@ -48,6 +48,8 @@ const flawsOfLayout = () => {
   for (const label of visible("#picture text:not(.pin-number, .plate + *, .backdrop + g *)")) {
     if (bars.some((bar) => overlap(label.getBoundingClientRect(), bar))) flaws.push(`a bar shows through ${nameOf(label)}`);
   }
+  const values = visible("#values > :is(p, details)").map((value) => (value.querySelector("summary") ?? value).textContent?.replace(/ line \d+$/, ""));
+  flaws.push(...values.filter((value, at) => values.indexOf(value) < at).map((value) => `listed twice: ${value}`));
   return flaws;
 };
 

@@ -18,6 +18,8 @@ const theFirstScreenIsCalm = async (page, file) => {
     const shown = [await page.locator("body").innerText(), ...await texts(page, "#picture text")].join("\n");
     assert.doesNotMatch(shown, /`|\bflow: |task_end|^stage \d|OneIn|(?<!\d\.)\b\d{16}|see the run page/m, file);
   }
+  const repeated = await page.evaluate(`{ const run = ${RUN}; run.events.map((event) => markWords(run, event)).filter((words) => /^(\\S+): \\1 /.test(words)); }`);
+  assert.deepEqual(repeated, [], `${file} repeats a name`);
   const columns = await count(page, "#states > div:not(.time, .chart)");
   assert.equal(await count(page, "#picture .guide"), columns, "each node has a lifeline");
   assert.equal(await page.locator("#scroll").evaluate((scroll) => scroll.scrollWidth - scroll.clientWidth), 0, "each node is in view");

@@ -8,6 +8,9 @@ const LABEL_CLEARS = 10;
 // The distance of two events that are `gap` microseconds apart.
 const squeezed = (gap) => (gap < 3 ? 1 : gap > 30000 ? 34 : Math.min(22, 1 + 3 * Math.log2(1 + gap / 150)));
 
+// The column of a step of the story: that of its mark, or else of the node that it concerns.
+const pinColumnOf = (drawn, event) => drawn.marks.find(({ changes }) => changes.includes(event))?.column ?? drawn.columnOf(event.target ?? event.server ?? event.node ?? undefined);
+
 // `room`: a short run is stretched to this height.
 const STRETCH_MAX = 3.2;
 
@@ -28,7 +31,7 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   });
   // The pin of a step needs as much room as a mark, unless it is on one.
   for (const event of new Set(run.header.story.steps.map((step) => run.eventOf(step.event)))) {
-    if (event && !drawn.marks.some(({ changes }) => changes.includes(event))) row(event, { column: drawn.columnOf(serverOf(event, run.columns)) });
+    if (event && !drawn.marks.some(({ changes }) => changes.includes(event))) row(event, { column: pinColumnOf(drawn, event) });
   }
   // The line at which a run that passes parts from this one has its words above it.
   const parting = run.eventOf(run.header.story.neighbour?.event);

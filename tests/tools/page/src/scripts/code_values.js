@@ -62,17 +62,17 @@ const showValues = (subject, row, sender) => {
   if (sender) frames.push(link({ row: sender.number }, html("span", "", `sent by ${ownerOf(run, sender.turn.node)}`), html("small", "", placeOf(sender))));
   refill(elementOf("stack"), [html("h3", "", "Call stack"), htmlWith("ol", "", ...frames.map((frame) => htmlWith("li", "", frame)))]);
 
-  const values = row ? code.valuesOf(row).map((value) => valueElement(subject, value)) : [];
-  const earlier = row ? earlierValues(code, row).map((value) => valueElement(subject, value, `line ${value.row.line}`)) : [];
-  const parameters = row?.call.parameters().map((tree) => treeElement(tree, tree.key)) ?? [];
-  const inline = document.querySelector("#source .now .notes");
+  // A value is listed only in the first section that has it.
+  const listed = new Set();
+  const isNew = (/** @type {Tree} */ { key, text }) => listed.size < listed.add(`${key} ${text}`).size;
+  const values = (row ? code.valuesOf(row) : []).filter(({ tree }) => isNew(tree)).map((value) => valueElement(subject, value));
+  const earlier = (row ? earlierValues(code, row) : []).filter(({ tree }) => isNew(tree)).map((value) => valueElement(subject, value, `line ${value.row.line}`));
+  const parameters = (row?.call.parameters() ?? []).filter(isNew).map((tree) => treeElement(tree, tree.key));
   const executions = row && link({ row: row.number, runs: `${row.file.number}.${row.line}` }, "executions");
   refill(elementOf("values"), [
     htmlWith("h3", "", row ? `Values at line ${row.line}` : "Values", executions),
     ...values,
     row && row.omitted > 0 && html("p", "values", `${row.omitted} more are left out.`),
-    // The end of a long line may have no room for its notes.
-    row?.notes && inline && inline.scrollWidth > inline.clientWidth && htmlWith("p", "notes", new Text(row.notes)),
     parameters.length > 0 && html("h3", "", "Arguments"),
     ...parameters,
     earlier.length > 0 && html("h3", "", "Earlier in this call"),

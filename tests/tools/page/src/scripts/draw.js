@@ -61,8 +61,8 @@ const pictureOf = (run, drawn, axis, colour) => {
   const endOf = (bar) => (bar.to ? axis.heightOf(bar.to) : axis.end - 16);
 
   const point = (event) => [axis.heightOf(event), axis.heightOf(event)];
-  // A step that is no server's has its pin among the times.
-  const inGutter = steps.map((step) => run.eventOf(step.event)).filter((event) => event && serverOf(event, servers) === undefined).map(axis.heightOf);
+  // A step that is no node's, such as a partition, has its pin among the times.
+  const inGutter = steps.map((step) => run.eventOf(step.event)).filter((event) => event && pinColumnOf(drawn, event) === undefined).map(axis.heightOf);
   const { strips = [], signs = [] } = labOf(run).chart?.layers({ left: GUTTER, heightOf: axis.heightOf, end: axis.end }, drawn.followed?.call?.lab) ?? {};
   const inView = {
     strips: bandsOf(strips, ({ from, to }) => [from, to]),
@@ -209,8 +209,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       const x = Math.max(start, end) - 0.3 * widthOf(drawn.columnOf(event.to));
       return [x, from + ((y - from) * (x - start)) / (end - start)];
     }
-    const mark = drawn.marks.find((other) => other.changes.includes(event));
-    const column = mark?.column ?? drawn.columnOf(serverOf(event, servers));
+    const column = pinColumnOf(drawn, event);
     return [column === undefined ? GUTTER - 24 : columnX(column), y];
   };
 
@@ -220,8 +219,11 @@ const pictureOf = (run, drawn, axis, colour) => {
       const event = run.eventOf(step.event);
       if (!event) return;
       let [x, y] = placeOfPin(event, columnX, widthOf);
-      // Steps at one place are side by side, the earlier one on the left.
-      while (taken.some((other) => Math.hypot(other[0] - x, other[1] - y) < 20)) x -= 24;
+      // Steps at one place are side by side, the earlier one on the left. The first column has room only above.
+      while (taken.some((other) => Math.hypot(other[0] - x, other[1] - y) < 20)) {
+        if (x - 24 >= columnX(0)) x -= 24;
+        else y -= 23;
+      }
       taken.push([x, y]);
       const names = `${at === chosen.step ? " now" : ""}${run.header.verdict === "fail" && at === steps.length - 1 ? " wrong" : ""}`;
       add("circle", { class: `pin${names}`, cx: x, cy: y, r: 11, "data-event": step.event });

@@ -45,6 +45,12 @@ const transferWords = (run, { kind, leg, method, from, to }) => {
 };
 
 /**
+ * Puts the name of a node before `words`, unless they begin with it.
+ * @type {(node: string, words: string) => string}
+ */
+const withNode = (node, words) => (node === "-" || words.split(/[ :']/)[0] === node ? words : `${node}: ${words}`);
+
+/**
  * Describes one event, with its node.
  * @type {(run: PageRun, event: RunEvent) => string}
  */
@@ -62,11 +68,11 @@ const eventWords = (run, event) => {
   const words = labOf(run).labels?.(event)?.[0] ?? run.wordsOf(event);
   const fields = words === event.kind || event.kind === "link" ? `: ${fieldsOf(event).map((pair) => pair.join(" ")).join(", ")}` : "";
   const node = ["call", "violation", "fail", "check"].includes(event.kind) ? "-" : nodeOf(run, event);
-  return `${node === "-" ? "" : `${node}: `}${words}${fields}`;
+  return withNode(node, words + fields);
 };
 
 /**
  * Like `eventWords`, but the first change of a mark gets the words of the whole mark, as in the diagram.
  * @type {(run: PageRun, event: RunEvent) => string}
  */
-const markWords = (run, event) => (event.labels?.length > 0 && event.kind !== "warning" ? `${nodeOf(run, event)}: ${event.labels[0]}` : eventWords(run, event));
+const markWords = (run, event) => (event.labels?.length > 0 && event.kind !== "warning" ? withNode(nodeOf(run, event), event.labels[0]) : eventWords(run, event));
