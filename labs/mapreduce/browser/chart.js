@@ -4,6 +4,7 @@
 const assert = require("node:assert/strict");
 const { accountsOf, recordOf } = require("../../../tests/tools/page/browser/following.js");
 const { click, count, eventsOfKind, goTo, text, texts } = require("../../../tests/tools/page/browser/reader.js");
+const { nothingIsCutOff } = require("../../../tests/tools/page/browser/small_window.js");
 
 /**
  * @typedef {import("playwright-core").Page} Page
@@ -69,6 +70,12 @@ const theHeadFollowsTheFiles = async (page, file, address) => {
   await goTo(page, address, `event=${done.number}`);
   const names = [...job.inputs, ...operations.flatMap(({ to }) => to ?? [])];
   assert.deepEqual((await texts(page, ".files i")).sort(), names.sort());
+  const sliced = await page.locator(".files").evaluate((list) => {
+    list.append(...[...list.children].map((file) => file.cloneNode(true)));
+    const edge = list.getBoundingClientRect().bottom;
+    return [...list.children].map((file) => file.getBoundingClientRect()).filter(({ top, bottom }) => top < edge && edge < bottom).length;
+  });
+  assert.equal(sliced, 0, "a longer list shows only whole rows");
   assert.match(await text(page, ".file-count"), /done is true/);
   assert.equal(await count(page, `#picture [data-event="${done.number}"] .done`), 1);
 };
@@ -118,6 +125,7 @@ const eachTaskAgreesWithTheRecord = async (page, _file, address) => {
 };
 
 module.exports.uses = [
+  [{ test: "crashes_mr", seed: 0 }, nothingIsCutOff],
   [{ test: "crashes_mr", seed: 0 }, eachTaskAgreesWithTheRecord],
   [{ test: "step_half_written_mr", seed: 0 }, aSecondAttemptStandsBesideAPausedOne],
   [{ test: "step_half_written_mr", seed: 0 }, anEmptiedFileIsMarkedAndItsNameStaysText],

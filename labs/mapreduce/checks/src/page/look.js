@@ -10,14 +10,14 @@ const STYLE = `
 .w3 { --tint: var(--t5); }
 .track, .file.given { --fill: var(--soft); }
 .attempt { --fill: var(--tint); --text: var(--on); }
-.asleep { --fill: var(--card); --edge: var(--tint); --text: var(--tint); --line: dashed; stroke-dasharray: 4 3; }
-.file.missing { --edge: color-mix(in srgb, var(--muted) 45%, transparent); --line: dotted; stroke-dasharray: 1 3; }
+.asleep { --fill: var(--card); --edge: var(--tint); --text: var(--tint); --dashes: dashed; stroke-dasharray: 4 3; }
+.file.missing { --edge: color-mix(in srgb, var(--muted) 45%, transparent); --dashes: dotted; stroke-dasharray: 1 3; }
 .file.empty { --edge: var(--ink); }
 .file.half-written { --fill: #f2b84b; --text: #1c2127; }
 .file.written { --fill: color-mix(in srgb, var(--green) 35%, var(--card)); }
 .file.emptied { --fill: var(--red); --text: var(--on); }
 rect.part { fill: var(--fill, transparent); stroke: var(--edge, none); }
-i.part { border: 1px var(--line, solid) var(--edge, transparent); background: var(--fill); color: var(--text); }
+i.part { border: 1px var(--dashes, solid) var(--edge, transparent); background: var(--fill); color: var(--text); }
 i:is(.part, .killed) { font-style: normal; }
 path.done { stroke: var(--ink); stroke-width: 2; }
 #picture text.worker { fill: var(--text); stroke: none; font-size: 10.5px; text-anchor: middle; }
@@ -30,8 +30,9 @@ path.done { stroke: var(--ink); stroke-width: 2; }
 .slots-of-tasks { position: relative; height: 17px; text-align: center; }
 .slots-of-tasks > * { position: absolute; height: 17px; }
 .file-count { margin: 4px 0 2px; color: var(--muted); }
-.files { display: flex; flex-wrap: wrap; gap: 2px; max-height: 56px; overflow: auto; }
-.files i { padding: 0 2px; }
+/* Three whole rows are in view. */
+.files { display: flex; flex-wrap: wrap; gap: 2px; max-height: 55px; overflow: auto; scrollbar-width: thin; scroll-snap-type: y mandatory; }
+.files i { height: 17px; padding: 0 1px; scroll-snap-align: start; }
 `;
 
 const LEGEND = [
