@@ -4,6 +4,7 @@
 const assert = require("node:assert/strict");
 const { accountsOf, recordOf } = require("../../../tests/tools/page/browser/following.js");
 const { click, count, eventsOfKind, goTo, text, texts } = require("../../../tests/tools/page/browser/reader.js");
+const { nothingIsCutOff } = require("../../../tests/tools/page/browser/small_window.js");
 
 /**
  * @typedef {(page: import("playwright-core").Page, file: string, address: string) => Promise<void>} Use
@@ -22,6 +23,7 @@ const theHeadHasTheHighestBallotsOfEachKey = async (page, file, address) => {
   const ballots = await eventsOfKind(page, "ballot");
   const keys = [...new Set(ballots.map(({ key }) => key))];
   assert.deepEqual(await texts(page, ".panel .key"), keys.map((key) => `key ${JSON.stringify(key)}`));
+  assert.match(await text(page, "#states .chart"), /checker's view/);
   for (const { number } of ballots.filter((_, index) => index % 23 === 0 || index === ballots.length - 1)) {
     await goTo(page, address, `event=${number}`);
     const ofKeys = keys.map((key) => ballots.filter((event) => event.key === key && event.number <= number));
@@ -94,6 +96,7 @@ const eachBallotAgreesWithTheRecord = async (page, _file, address) => {
 };
 
 module.exports.uses = [
+  [{ test: "duel_px", seed: 0 }, nothingIsCutOff],
   [{ test: "duel_px", seed: 0 }, eachBallotAgreesWithTheRecord],
   [{ test: "basic_px", seed: 0 }, theHeadHasTheHighestBallotsOfEachKey],
   [{ test: "duel_px", seed: 0 }, theHeadHasTheHighestBallotsOfEachKey],

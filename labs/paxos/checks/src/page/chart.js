@@ -99,6 +99,7 @@ const chartOf = (run, histories) => {
     title: "ballots",
     width,
     head: (event) => [
+      html("div", "origin", "The checker's view, from replies"),
       html("div", "row-names", "promised\naccepted\nvalue\nversion\nchosen"),
       ...histories.map((history) => panelHead(run, history, event, column)),
     ],

@@ -22,11 +22,12 @@ path.choice { stroke: var(--ink); }
 #legend span:has(.sentence) { white-space: normal; }
 /* Acceptors do not talk to each other. */
 #stage .wire { display: none; }
-.no-raft #states:has(.chart) { min-height: 144px; }
+.no-raft #states:has(.chart) { min-height: 160px; }
 /* The names of the rows cover the rest of the gutter. */
 #states > .time { align-self: start; }
-#states > .chart { position: relative; display: flex; gap: 8px; overflow: visible; font-size: 10.5px; }
-.row-names { position: absolute; top: 44px; left: -62px; width: 62px; padding-left: 8px; background: var(--card); translate: var(--scrolled, 0px); }
+#states > .chart { position: relative; display: flex; gap: 8px; padding-top: 22px; overflow: visible; font-size: 10.5px; }
+.origin { position: absolute; top: 5px; color: var(--muted); }
+.row-names { position: absolute; top: 40px; left: -62px; width: 62px; padding: 20px 0 0 8px; background: var(--card); translate: var(--scrolled, 0px); }
 .row-names { color: var(--muted); line-height: 19px; white-space: pre; }
 .panel { display: grid; grid-auto-rows: 19px; line-height: 15px; text-align: center; }
 .panel span { margin: 1px; overflow: hidden; border-radius: 3px; text-overflow: ellipsis; }
