@@ -73,6 +73,16 @@ const nothingIsCutOff = async (page, file) => {
   }
 };
 
+/** @type {Use} */
+const theRuleAndAllLogsAreInView = async (page, file, address) => {
+  await page.setViewportSize(HALF_SCREEN);
+  await page.goto("about:blank");
+  await goTo(page, address, "");
+  const [rule, story] = await Promise.all(["#rule", "#story"].map((it) => page.locator(it).boundingBox()));
+  assert.ok(rule && story && rule.y + rule.height <= story.y + story.height + 1, `${file}: the rule needs scrolling`);
+  assert.equal(await page.locator("#log-rows").evaluate((rows) => rows.scrollHeight - rows.clientHeight), 0, `${file}: a log needs scrolling`);
+};
+
 /** In the page: notes the element that has the focus, and returns a flaw if the reader cannot see it. */
 const noteFocus = () => {
   const focused = /** @type {HTMLElement} */ (document.activeElement);
@@ -166,6 +176,8 @@ const uses = [
   ["snapshot_install_unreliable_2d.html", nothingIsCutOff],
   ["red/moments-figure8_unreliable_2c.html", nothingIsCutOff],
   ["red/lost_disk_2c.html", nothingIsCutOff],
+  ["red/smaller.html", theRuleAndAllLogsAreInView],
+  ["red/lost_disk_2c.html", theRuleAndAllLogsAreInView],
   ["red/smaller.html", tabReachesEveryControl],
   ["backup_2b.html", tabReachesEveryControl],
   ["red/smaller.html", theKeyboardScrollsAndSelects],

@@ -44,6 +44,12 @@ const htmlWith = (name, className, ...content) => {
 const html = (name, className, text) => htmlWith(name, className, `${text ?? ""}`);
 
 /**
+ * The parts of a path or a line of code, with a possible line break at each match of `gaps`.
+ * @type {(text: string, gaps: RegExp) => (Node | string)[]}
+ */
+const breakable = (text, gaps) => text.split(gaps).flatMap((part) => [html("wbr"), part]).slice(1);
+
+/**
  * Sets a text only if it differs, which saves a layout and keeps a screen reader from repeating it.
  * @type {(element: Element, text: string) => void}
  */

@@ -65,10 +65,11 @@ const excerptElement = ({ first_line: firstLine, above, marked: [before, marked,
   // The panel is narrow, so the indentation that all lines have is left out.
   const indent = Math.min(before.length, ...lines.filter((line) => line.trim()).map((line) => line.search(/\S/)));
   return htmlWith("div", "code", ...lines.flatMap((line, row) => {
-    const parts = row === above.length ? [before.slice(indent), html("mark", "", marked), after] : [line.slice(indent)];
+    const pieces = (/** @type {string} */ text) => breakable(text, /(?<=\S)(?=\.[a-z])|(?<=\()(?!\))/);
+    const parts = row === above.length ? [...pieces(before.slice(indent)), html("mark", "", marked), ...pieces(after)] : pieces(line.slice(indent));
     const code = htmlWith("code", "", ...parts);
     // A long line continues below its own start.
-    code.style.setProperty("--indent", `${Math.max(0, line.search(/\S/) - indent) + 2}ch`);
+    code.style.setProperty("--indent", `min(${Math.max(0, line.search(/\S/) - indent) + 2}ch, 8ch)`);
     return [html("i", "", `${firstLine + row}`), code, ...(label && row === above.length ? [html("p", "label", label)] : [])];
   }));
 };

@@ -63,7 +63,7 @@ const storyOf = (run, choose) => {
   const buttons = story.steps.map((step, at) => {
     const button = html("button");
     const words = html("span", "", step.text === story.headline ? "The test fails here" : step.text);
-    if (step.place && step.place !== story.steps[at - 1]?.place) words.append(html("code", "place", step.place));
+    if (step.place && step.place !== story.steps[at - 1]?.place) words.append(htmlWith("code", "place", ...breakable(step.place, /(?<=\/)/)));
     button.append(html("b", "", `${at + 1}`), words);
     button.addEventListener("click", () => choose.step(at));
     return button;
@@ -83,7 +83,11 @@ const storyOf = (run, choose) => {
     buttons.forEach((button, at) => {
       button.classList.toggle("now", at === chosen.step);
       // A story may have more lines than there is room for, and Tab should not have to visit them all.
-      if (at === chosen.step && at !== (shown ?? at)) button.scrollIntoView({ block: "nearest" });
+      if (at === chosen.step && at !== (shown ?? at)) {
+        // The last line comes with the rule that it breaks.
+        if (story.rule && at === buttons.length - 1) elementOf("rule").scrollIntoView({ block: "nearest" });
+        button.scrollIntoView({ block: "nearest" });
+      }
       button.tabIndex = at === Math.max(0, chosen.step) ? 0 : -1;
       button.ariaCurrent = at === chosen.step ? "step" : null;
     });
