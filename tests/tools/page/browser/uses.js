@@ -101,7 +101,7 @@ const aMessageSaysWhatTheNetworkDid = async (page, file, address) => {
   });
   for (const [words, event] of Object.entries(found)) {
     await page.goto(`${address}#event=${event}&zoom=2`);
-    await page.locator("#picture .cause .saying", { hasText: words }).first().waitFor();
+    await page.locator("#picture .saying.selected", { hasText: words }).first().waitFor();
   }
   const cuts = (await eventsOfKind(page, "cut")).filter(({ number }) => number < found.cut);
   assert.ok(cuts.length < 2 * 4, "a partition of five servers cuts at least four links in both directions");

@@ -14,6 +14,9 @@ const coloursOf = (drawn) => {
 // A label that has no room in its column may use this many characters of the next one.
 const SPILLING_MAX = 18;
 
+// An arrow of less than this width is shorter than most labels.
+const SHORT_ARROW = 80;
+
 // The first of some forms of a text that has room. If none has, the last one loses its end.
 const fitting = (forms, room) => forms.map(plain).find((form) => form.length <= room) ?? clipped(plain(forms.at(-1)), room);
 
@@ -64,13 +67,15 @@ const pictureOf = (run, drawn, axis, colour) => {
   // A step that is no node's, such as a partition, has its pin among the times.
   const inGutter = steps.map((step) => run.eventOf(step.event)).filter((event) => event && pinColumnOf(drawn, event) === undefined).map(axis.heightOf);
   const { strips = [], signs = [] } = labOf(run).chart?.layers({ left: GUTTER, heightOf: axis.heightOf, end: axis.end }, drawn.followed?.call?.lab) ?? {};
+  const messagesInView = bandsOf(drawn.messages, ({ sent, arrived }) => [axis.heightOf(sent), axis.heightOf(arrived.at(-1) ?? sent) + 10]);
   const inView = {
     strips: bandsOf(strips, ({ from, to }) => [from, to]),
     signs: bandsOf(signs, ({ from, to }) => [from, to]),
     cuts: bandsOf(drawn.cuts, (cut) => [axis.heightOf(cut.from), cut.to ? axis.heightOf(cut.to) : axis.end]),
     ticks: bandsOf(axis.ticks.filter((tick) => !inGutter.some((y) => Math.abs(y - tick.y) < 17)), (tick) => [tick.y, tick.y]),
     bars: bandsOf(drawn.bars, (bar) => [axis.heightOf(bar.from), endOf(bar)]),
-    messages: bandsOf(drawn.messages, ({ sent, arrived }) => [axis.heightOf(sent), axis.heightOf(arrived.at(-1) ?? sent) + 10]),
+    messages: messagesInView,
+    sayings: messagesInView,
     crosses: bandsOf(drawn.messages.filter(({ arrived }) => arrived.length === 0), ({ sent }) => point(sent)),
     beats: bandsOf(drawn.beats, (beat) => point(beat.event)),
     // A warning about a thread of the test has no column.
@@ -98,7 +103,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     const shape = { x: x - width / 2, y: from, width, height: Math.max(2, endOf(bar) - from), class: "period" };
     if (bar.slot !== undefined) {
       const d = `M${x + 14 + bar.slot * Math.min(room - 36, 130)} ${from}v${shape.height}`;
-      add("path", { class: bar.isNotable ? "thin notable" : "thin", d });
+      add("path", { class: bar.isNotable ? "period thin notable" : "period thin", d });
       return add("path", { class: "reach", d });
     }
     if (bar.lane !== undefined) {
@@ -125,54 +130,81 @@ const pictureOf = (run, drawn, axis, colour) => {
     cy: axis.heightOf(sent) + 9,
   });
 
+  // Where a message leaves its sender, and where each copy of it arrives.
+  const lineOf = (columnX, { sent, arrived }) => {
+    const towards = directionOf(sent);
+    const xOf = (node, side) => columnX(drawn.columnOf(node)) + (drawn.laneOf(node) ?? 10 * side);
+    const heads = arrived.map((event) => ({ event, endX: xOf(sent.to, -towards), endY: axis.heightOf(event) }));
+    return { towards, x: xOf(sent.from, towards), y: axis.heightOf(sent), heads };
+  };
+
   const drawMessage = (add, columnX, message, isChosen) => {
     const { sent, arrived, losses: [lost] } = message;
-    const towards = directionOf(sent);
-    const endOf = (node, side) => columnX(drawn.columnOf(node)) + (drawn.laneOf(node) ?? 10 * side);
-    const [x, y] = [endOf(sent.from, towards), axis.heightOf(sent)];
-    // Named groups choose their own words.
-    const isWordy = isChosen || axis.stretch > 1.5 || message.hasWords || (!drawn.columns && sent.leg === "request");
-    const operation = !drawn.columns && sent.leg === "request" && operationAt(run, sent);
-    // A request is named after its call, unless it is only one of that call's phases.
-    const isWholeCall = operation && operation.rpcs.at(-1).request.sent.method === sent.method && !activeClientsOf(run).has(sent.from);
-    const callName = isWholeCall && clipped(operationName(run, operation.invoke), 34);
-    const hasRoom = callName && (isChosen || callName.length * 6.6 + 6 < Math.abs(endOf(sent.to, -towards) - x));
-    const saying = message.words ?? (hasRoom ? callName : sent.leg === "reply" && !sent.label && sent.says ? clipped(sent.says) : sayingOf(sent));
-    const rankOf = (fate) => (isChosen ? 0 : message.hasWords ? 1 : fate ? 2 : sent.leg === "request" ? 3 : 4);
-    const term = sent.term ?? 0;
-    const style = `--c:${sent.is_repetition ? "var(--red)" : colour(term)}`;
+    const { towards, x, y, heads } = lineOf(columnX, message);
+    const style = `--c:${sent.is_repetition ? "var(--red)" : colour(sent.term ?? 0)}`;
     const isStep = [sent, ...arrived].some((event) => stepOf.has(event.number));
     const names = `message${isChosen ? " chosen" : ""}${isStep ? " step" : ""}${sent.is_repetition ? " repeated" : ""}${sent.leg === "reply" ? " reply" : ""}${sent.method === "RequestVote" ? " vote" : ""}`;
-    for (const event of arrived) {
-      const [endX, endY] = [endOf(sent.to, -towards), axis.heightOf(event)];
+    for (const { endX, endY } of heads) {
       arrowLines.set(add("path", { class: names, style, d: `M${x} ${y}L${endX} ${endY}` }), [{ x, y }, { x: endX, y: endY }]);
       add("path", { class: "reach", d: `M${x} ${y}L${endX} ${endY}` });
       const slope = Math.atan2(endY - y, endX - x);
       const corner = (turn) => `${endX - 8 * Math.cos(slope + turn)} ${endY - 8 * Math.sin(slope + turn)}`;
       add("path", { class: "arrow", style, d: `M${endX} ${endY}L${corner(0.42)}L${corner(-0.42)}Z` });
-      const fate = isChosen || axis.stretch > 1.5 || isNotable(message, event) ? fateOf(message, event) : "";
-      const words = [(isWordy || (fate && message.words)) && saying, fate].filter(Boolean).join(", ");
-      // Between two parties, the label is halfway.
-      const share = labelShare(message.words ? 1 : Math.abs(drawn.columnOf(sent.to) - drawn.columnOf(sent.from)), endY - y);
-      const spotAt = (part) => ({ x: endX + (x - endX) * part, y: endY + (y - endY) * part - 5, before: 0.5 });
-      const spots = (rankOf(fate) < 3 ? [share, 0.5, 0.3, 0.7, 0.15, 0.85] : [share]).map(spotAt);
-      // If the bars leave no room along the arrow, its label continues it at the head or at the tail.
-      const beyond = [{ x: endX + 23 * towards, y: endY + 4, before: towards > 0 ? 0 : 1 }, { x: x - 23 * towards, y: y + 4, before: towards > 0 ? 1 : 0 }];
-      if (rankOf(fate) < 2) spots.push(...spots.map((spot) => ({ ...spot, y: spot.y + 19 })), ...beyond);
-      if (words) add(arrowLabel("saying", words, { rank: rankOf(fate), spots, isNeeded: rankOf(fate) < 3 }));
     }
     if (arrived.length > 0) return;
     const { cx: endX, cy: endY } = stubOf(columnX, message);
     add("path", { class: `${names} lost`, d: `M${x} ${y}L${endX} ${endY}` });
     add("path", { class: "reach", d: `M${x} ${y}L${endX + 5 * towards} ${endY}` });
-    const why = (isChosen || axis.stretch > 1.5) && lost?.why;
-    const request = isWordy && sent.leg === "request" && !drawn.columns && `${saying}, to ${nameOf(run, sent.to)}`;
-    const words = message.hasWords ? `${message.words}${lost ? ", lost" : ""}` : [request, why].filter(Boolean).join(", ");
-    const spots = (rankOf(why) < 2 ? [4, 17, -9] : [4, 12]).map((below) => ({ x: endX + 9 * towards, y: endY + below, before: towards > 0 ? 0 : 1 }));
-    if (words) add(arrowLabel("saying", words, { rank: rankOf(why), spots, isNeeded: rankOf(why) < 3, avoidsArrows: rankOf(why) > 1 }));
     const cross = `M${endX - 4} ${endY - 4}l8 8m0 -8l-8 8`;
     const tip = `M${endX} ${endY}l${-7 * towards} -6m${7 * towards} 6l${-8 * towards} 2`;
     add("path", { class: "message lost cross", "stroke-dasharray": "none", d: lost ? cross : tip });
+  };
+
+  // What a message says. A request is named after its call if that name fits into `room` pixels, unless the request is only
+  // one of that call's phases.
+  const wordsOfMessage = ({ sent, words }, room) => {
+    if (words !== undefined) return words;
+    if (sent.leg === "reply" && !sent.label && sent.says) return clipped(sent.says);
+    const operation = !drawn.columns && sent.leg === "request" && operationAt(run, sent);
+    const isWholeCall = operation && operation.rpcs.at(-1).request.sent.method === sent.method && !activeClientsOf(run).has(sent.from);
+    const name = isWholeCall && clipped(operationName(run, operation.invoke), 34);
+    return name && name.length * 6.6 + 6 < room ? name : sayingOf(sent);
+  };
+
+  const drawSayings = (add, columnX, message, isChosen) => {
+    const { sent, arrived, losses: [lost] } = message;
+    const { towards, x, y, heads } = lineOf(columnX, message);
+    // Named groups choose their own words.
+    const isWordy = isChosen || axis.stretch > 1.5 || message.hasWords || (!drawn.columns && sent.leg === "request");
+    const saying = wordsOfMessage(message, isChosen ? Infinity : Math.abs(columnX(drawn.columnOf(sent.to)) - x) - 10);
+    const rankOf = (fate) => (isChosen ? 0 : message.hasWords ? 1 : fate ? 2 : sent.leg === "request" ? 3 : 4);
+    const className = isChosen ? "saying selected" : "saying";
+    for (const { event, endX, endY } of heads) {
+      const fate = isChosen || axis.stretch > 1.5 || isNotable(message, event) ? fateOf(message, event) : "";
+      const words = [(isWordy || (fate && message.words)) && saying, fate].filter(Boolean).join(", ");
+      const rank = rankOf(fate);
+      // Between two parties, the label is halfway.
+      const share = labelShare(message.words ? 1 : Math.abs(drawn.columnOf(sent.to) - drawn.columnOf(sent.from)), endY - y);
+      const spotAt = (part) => ({ x: endX + (x - endX) * part, y: endY + (y - endY) * part - 5, before: 0.5 });
+      const spots = (rank < 3 ? [share, 0.5, 0.3, 0.7, 0.15, 0.85] : [share]).map(spotAt);
+      if (rank < 2) {
+        spots.push(...spots.map((spot) => ({ ...spot, y: spot.y + 19 })));
+        // A label that would hide its whole arrow continues the arrow instead, on the right if it can.
+        const [left, right] = [{ x, y }, { x: endX, y: endY }].sort((one, other) => one.x - other.x);
+        const beyond = [{ x: right.x + 32, y: right.y + 4, before: 0 }, { x: left.x - 25, y: left.y + 4, before: 1 }];
+        if (message.words && right.x - left.x < SHORT_ARROW) spots.unshift(beyond[0]);
+        spots.push(...beyond);
+      }
+      if (words) add(arrowLabel(className, words, { rank, spots, isNeeded: rank < 3 }));
+    }
+    if (arrived.length > 0) return;
+    const { cx: endX, cy: endY } = stubOf(columnX, message);
+    const why = (isChosen || axis.stretch > 1.5) && lost?.why;
+    const request = isWordy && sent.leg === "request" && !drawn.columns && `${saying}, to ${nameOf(run, sent.to)}`;
+    const words = message.hasWords ? `${message.words}${lost ? ", lost" : ""}` : [request, why].filter(Boolean).join(", ");
+    const rank = rankOf(why);
+    const spots = (rank < 2 ? [4, 17, -9] : [4, 12]).map((below) => ({ x: endX + 9 * towards, y: endY + below, before: towards > 0 ? 0 : 1 }));
+    if (words) add(arrowLabel(className, words, { rank, spots, isNeeded: rank < 3, avoidsArrows: rank > 1 }));
   };
 
   const diamond = (x, y) => svg("path", { class: "note", d: `M${x} ${y - 4}l4 4l-4 4l-4 -4Z` });
@@ -189,7 +221,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (at === undefined) add(shape);
     const letterWidth = names ? 8 : 7.3;
     const room = Math.floor((width - 34 - (mark.indent ?? 0)) / letterWidth);
-    const opposite = roomBefore > 0 ? { x: x - 16, room: mark.isWide ? Math.floor(roomBefore / letterWidth) : 0 } : undefined;
+    const opposite = roomBefore > 0 ? { x: x - 19, room: mark.isWide ? Math.floor(roomBefore / letterWidth) : 0 } : undefined;
     add(sideLabel(isWarning ? `${names} warning` : mark.isWide ? `${names} across` : names, mark.labels, room, { x: x + 20 + (mark.indent ?? 0), y: y + 4 }, opposite));
   };
 
@@ -238,7 +270,7 @@ const pictureOf = (run, drawn, axis, colour) => {
   };
 
   // A layer for each sort of thing: what comes into view is added, and what has left it is removed.
-  const layers = new Map(["strips", "signs", "bars", "messages", "crosses", "beats", "notes", "marks", "cuts", "ticks"].map((name) => [name, { group: svg("g", {}), shown: new Map() }]));
+  const layers = new Map(["strips", "signs", "bars", "messages", "sayings", "crosses", "beats", "notes", "marks", "cuts", "ticks"].map((name) => [name, { group: svg("g", {}), shown: new Map() }]));
   const pins = svg("g", {});
   const guides = svg("g", {});
   target.classList.toggle("following", drawn.followed !== undefined);
@@ -275,6 +307,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       ticks: (add, tick) => add("text", { class: "quiet", x: 4, y: tick.y + 4 }, tick.words),
       bars: (add, bar) => drawBar(add, columnX(bar.column), widthOf(bar.column), bar),
       messages: (add, message) => drawMessage(add, columnX, message, message.sent === selected?.sent),
+      sayings: (add, message) => drawSayings(add, columnX, message, message.sent === selected?.sent),
       // A click on a cross must not reach an arrow that passes behind it.
       crosses: (add, message) => add("circle", { class: "target", r: 7, ...stubOf(columnX, message) }),
       beats: (add, beat) => add(sideLabel("quiet", [...beat.labels, ...beat.shortLabels], Math.floor(Math.min(widthOf(beat.column) - 20, width - leftOf(beat.column) - 36) / 6.9), { x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 })),
@@ -341,7 +374,9 @@ const pictureOf = (run, drawn, axis, colour) => {
     // The selected message is drawn even if the picture otherwise leaves it out.
     const ends = selected ? new Set([selected.sent.from, selected.sent.to].map(drawn.columnOf)) : new Set();
     if (ends.size === 2 && !ends.has(undefined) && !drawn.messages.some(({ sent }) => sent === selected.sent)) {
-      drawMessage(adderTo(add("g", { class: "cause", "data-event": selected.sent.number })), columnX, selected, true);
+      const addToMessage = adderTo(add("g", { class: "cause", "data-event": selected.sent.number }));
+      drawMessage(addToMessage, columnX, selected, true);
+      drawSayings(addToMessage, columnX, selected, true);
     }
     if (cursor) add("path", { class: "moment", d: `M0 ${axis.heightOf(cursor) - 10}h${width}v20H0Z` });
     const whole = run.eventOf(run.header.whole_from);
@@ -359,7 +394,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (parting) {
       const y = axis.heightOf(parting);
       add("path", { class: "parting", d: `M${GUTTER} ${y}H${width}`, "data-event": parting.number });
-      add("text", { class: "parting", x: Math.min(width, left + shownWidth) - 8, y: y - 6 }, fitting([`the run passes without: ${run.header.story.neighbour.text}`, "the run passes without this"], Math.floor((Math.min(width, shownWidth) - GUTTER) / 8)));
+      add("text", { class: "parting", x: Math.min(width, left + shownWidth) - 8, y: y - 6 }, "the run passes without this");
     }
     drawPins(add, columnX, widthOf, chosen);
   };

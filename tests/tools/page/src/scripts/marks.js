@@ -212,9 +212,13 @@ const changesOf = (run, view) => {
 };
 
 // The marks of the events that have their own sentences. Their words may cross columns.
-const narratedMarks = (run, columnAt) => run.events.filter(({ narration }) => narration).map((event) => (
-  { column: columnAt(event) ?? 0, event, changes: [event], labels: labOf(run).labels?.(event) ?? [`${event.narration}`], term: null, isWide: true }
-));
+const narratedMarks = (run, columnAt) => run.events.filter(({ narration }) => narration).map((event) => {
+  const sentence = `${event.narration}`;
+  const [subject, ...predicate] = sentence.split(" ");
+  // A short form leaves out the name that is above its column.
+  const labels = labOf(run).labels?.(event) ?? [sentence, ...(subject === nodeOf(run, event) ? [predicate.join(" ")] : [])];
+  return { column: columnAt(event) ?? 0, event, changes: [event], labels, term: null, isWide: true };
+});
 
 // `view` may ask for all heartbeats, and for the text of each note. Otherwise a note is a small mark without words.
 const drawnOf = (run, view = {}) => {

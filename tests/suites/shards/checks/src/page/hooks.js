@@ -10,7 +10,10 @@ extendPage((run) => {
 
   /** @type {LabHooks} */
   const words = {
-    labels: (event) => (event.kind === "shard" ? stepWords(/** @type {any} */ (event)) : undefined),
+    labels: (event) => {
+      if (event.kind === "configuration" && event.narration) return [event.narration, `configuration ${event.configuration}`];
+      return event.kind === "shard" ? stepWords(/** @type {any} */ (event)) : undefined;
+    },
     about: (event) => aboutChange(run, event),
     call: (call) => describeCall(run, call),
     reply: (sent) => describeReply(run, /** @type {any} */ (sent)),
