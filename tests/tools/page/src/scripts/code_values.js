@@ -72,6 +72,7 @@ const showValues = (subject, row, sender) => {
   refill(elementOf("values"), [
     htmlWith("h3", "", row ? `Values at line ${row.line}` : "Values", executions),
     ...values,
+    row && listed.size === 0 && html("p", "values", "None were recorded."),
     row && row.omitted > 0 && html("p", "values", `${row.omitted} more are left out.`),
     parameters.length > 0 && html("h3", "", "Arguments"),
     ...parameters,

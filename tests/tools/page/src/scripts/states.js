@@ -1,11 +1,13 @@
 // The servers at the chosen moment, above their columns.
 
+const hasViews = once((run) => run.events.some(({ kind }) => kind === "boot" || kind === "state"));
+
 const statesOf = (run, drawn, stateAt, colour) => {
   const target = document.getElementById("states");
   // Its height is fixed, so that the picture does not move under the pointer.
   // The lines that a cell has beside those of Raft.
   target.style.setProperty("--lines", run.events.reduce((most, event) => Math.max(most, event.kind === "values" && event.names ? Math.min(event.names.length, 8) : 0), 0));
-  target.classList.toggle("notes", hasDisks(run) || run.events.some(({ kind }) => kind === "pause"));
+  target.classList.toggle("notes", hasViews(run) && (hasDisks(run) || run.events.some(({ kind }) => kind === "pause")));
   // What contradicts each other, and must be looked at.
   const facts = run.header.story.facts ?? [];
   const isWrong = (server, field) => facts.some((fact) => fact.server === server && fact.field === field);
@@ -17,7 +19,7 @@ const statesOf = (run, drawn, stateAt, colour) => {
     const [from, to] = sectionAround(run, place);
     const widths = drawn.columns?.flatMap(({ party, isClosed }, at) => (party.group?.is_raft && !isClosed ? [geometry.widthOf(at)] : [])) ?? [geometry.widthOf(0)];
     const isNarrow = widths.some((width) => width < ONE_LINE);
-    target.classList.toggle("narrow", isNarrow);
+    target.classList.toggle("narrow", isNarrow && hasViews(run));
     target.classList.toggle("tight", widths.some((width) => width < WIDTHS.server.wanted));
     const state = stateAt(to);
     const { lives, down, paused, values: published } = state;

@@ -24,7 +24,7 @@ const storyOf = (run, choose) => {
   document.getElementById("run-name").textContent = [header.test, header.seed && `seed\u00a0${header.seed}`].filter(Boolean).join(", ");
   put("headline", story.headline);
   document.getElementById("headline").classList.toggle("long", story.headline.length > 60);
-  const lacksViews = serverGroupsOf(run).some(({ is_raft }) => is_raft) && run.events.length > 0 && !run.events.some(({ kind }) => kind === "boot" || kind === "state");
+  const lacksViews = serverGroupsOf(run).some(({ is_raft }) => is_raft) && run.events.length > 0 && !hasViews(run);
   document.getElementById("banner").classList.toggle("error", Boolean(header.error || header.ends_at));
   const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `Before ${momentOf(run, header.whole_from_us)} s, this long run shows only ${document.body.classList.contains("no-raft") ? "the lab's own events" : "elections"} and faults${run.hasNamedGroups ? " inside the groups" : ""}`, header.ends_at && `The file is unreadable starting at ${header.ends_at}`, lacksViews && "No server has published a view, so the page has no roles and no logs"];
   put("banner", missing.filter(Boolean).map((sentence) => sentence.replace(/\.?$/, ".")).join(" "));
