@@ -192,8 +192,8 @@ const pictureOf = (run, drawn, axis, colour) => {
         // A label that would hide its whole arrow continues the arrow instead, on the right if it can.
         const [left, right] = [{ x, y }, { x: endX, y: endY }].sort((one, other) => one.x - other.x);
         const beyond = [{ x: right.x + 32, y: right.y + 4, before: 0 }, { x: left.x - 25, y: left.y + 4, before: 1 }];
-        if (message.words && right.x - left.x < SHORT_ARROW) spots.unshift(beyond[0]);
-        spots.push(...beyond);
+        if (message.words && right.x - left.x < SHORT_ARROW) spots.unshift(...beyond);
+        else spots.push(...beyond);
       }
       if (words) add(arrowLabel(className, words, { rank, spots, isNeeded: rank < 3 }));
     }

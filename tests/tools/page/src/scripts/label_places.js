@@ -73,7 +73,7 @@ const besideBars = (box, bars) => {
 const setPlate = (text, box) => {
   textPlates.get(text)?.remove();
   if (!box) return;
-  const plate = svg("rect", { class: "plate", x: box.x - 2, y: box.y, width: box.width + 4, height: box.height, rx: 2 });
+  const plate = svg("rect", { class: "plate", x: box.x - 2, y: box.y + LABEL_LEADING, width: box.width + 4, height: box.height - LABEL_LEADING, rx: 2 });
   textPlates.set(text, plate);
   text.before(plate);
 };

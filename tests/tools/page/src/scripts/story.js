@@ -60,9 +60,13 @@ const storyOf = (run, choose) => {
     button.lastChild.append(...prose(story.neighbour.text));
     button.addEventListener("click", () => choose.event(story.neighbour.event));
   }
+  const alike = grouped(story.steps, ({ text }) => text);
   const buttons = story.steps.map((step, at) => {
     const button = html("button");
     const words = html("span", "", step.text === story.headline ? "The test fails here" : step.text);
+    // Lines with the same words differ by their times.
+    const event = alike.get(step.text).length > 1 && run.eventOf(step.event);
+    if (event) words.append(html("span", "values", ` at\u00a0${momentOf(run, event.at, 3)}`));
     if (step.place && step.place !== story.steps[at - 1]?.place) words.append(htmlWith("code", "place", ...breakable(step.place, /(?<=\/)/)));
     button.append(html("b", "", `${at + 1}`), words);
     button.addEventListener("click", () => choose.step(at));
