@@ -189,11 +189,10 @@ const pictureOf = (run, drawn, axis, colour) => {
       const spots = (rank < 3 ? [share, 0.5, 0.3, 0.7, 0.15, 0.85] : [share]).map(spotAt);
       if (rank < 2) {
         spots.push(...spots.map((spot) => ({ ...spot, y: spot.y + 19 })));
-        // A label that would hide its whole arrow continues the arrow instead, on the right if it can.
-        const [left, right] = [{ x, y }, { x: endX, y: endY }].sort((one, other) => one.x - other.x);
-        const beyond = [{ x: right.x + 32, y: right.y + 4, before: 0 }, { x: left.x - 25, y: left.y + 4, before: 1 }];
-        if (message.words && right.x - left.x < SHORT_ARROW) spots.unshift(...beyond);
-        else spots.push(...beyond);
+        // A label that would hide its whole arrow, or that the bars leave no room for, stands on the right of the arrow.
+        const beside = { x: Math.max(x, endX) + 32, y: (y + endY) / 2 + 4, before: 0 };
+        if (message.words && Math.abs(endX - x) < SHORT_ARROW) spots.unshift(beside);
+        else spots.push(beside);
       }
       if (words) add(arrowLabel(className, words, { rank, spots, isNeeded: rank < 3 }));
     }
