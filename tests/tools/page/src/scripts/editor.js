@@ -83,7 +83,7 @@ const editorOf = (run, code, select) => {
     if (former) for (const own of decorated) decorate(former, own);
     decorated.clear();
     file = wanted;
-    if (isOther) source.replaceChildren(htmlWith("div", "", ...lineElements(file)));
+    if (isOther) source.replaceChildren(...lineBlocks(file));
 
     const reaction = selected ? stepping.reactionOf(selected) : [];
     if (selected) executions = shownExecutions(reaction, selected, file);
@@ -102,7 +102,8 @@ const editorOf = (run, code, select) => {
     });
     if (isOther) tabs[file.number].scrollIntoView({ block: "nearest", inline: "nearest" });
 
-    const { offsetTop: top } = lineElements(file)[(line ?? (selected?.file === file ? selected.line : executions.keys().next().value) ?? 1) - 1];
+    const element = lineElements(file)[(line ?? (selected?.file === file ? selected.line : executions.keys().next().value) ?? 1) - 1];
+    const top = element.getBoundingClientRect().top - source.getBoundingClientRect().top + source.scrollTop;
     const isInView = top > source.scrollTop + EDITOR_MARGIN / 2 && top < source.scrollTop + source.clientHeight - EDITOR_MARGIN;
     // The lines before the selected one have led to it, so they get most of the room.
     if (isOther || !isInView) source.scrollTop = top - source.clientHeight * 0.6;

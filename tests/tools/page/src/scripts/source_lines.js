@@ -68,3 +68,14 @@ const lineElements = once((/** @type {SourceFile} */ file) => file.lines.map((_,
   line.dataset.line = `${index + 1}`;
   return line;
 }));
+
+/** The browser lays out only the blocks of lines that are near the view. */
+const BLOCK_LINES = 12;
+
+/** @type {(file: SourceFile) => HTMLElement[]} */
+const lineBlocks = once((/** @type {SourceFile} */ file) => Array.from({ length: Math.ceil(file.lines.length / BLOCK_LINES) }, (_, number) => {
+  const lines = lineElements(file).slice(number * BLOCK_LINES, (number + 1) * BLOCK_LINES);
+  const block = htmlWith("div", "block", ...lines);
+  block.style.containIntrinsicHeight = `${lines.length}lh`;
+  return block;
+}));
