@@ -257,7 +257,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       }
       taken.push([x, y]);
       const names = `${at === chosen.step ? " now" : ""}${run.header.verdict === "fail" && at === steps.length - 1 ? " wrong" : ""}`;
-      add("circle", { class: `pin${names}`, cx: x, cy: y, r: 11, "data-event": step.event });
+      add("circle", { class: `pin${names}`, cx: x, cy: y, r: 10, "data-event": step.event });
       add("text", { class: `pin-number${names}`, x, y: y + 4 }, `${at + 1}`);
     });
   };

@@ -11,7 +11,7 @@ extendPage((run) => {
   /** @type {LabHooks} */
   const words = {
     labels: (event) => {
-      if (event.kind === "configuration" && event.narration) return [event.narration, `configuration ${event.configuration}`];
+      if (event.kind === "configuration" && event.narration) return [event.narration, `makes ${event.configuration} current`];
       return event.kind === "shard" ? stepWords(/** @type {any} */ (event)) : undefined;
     },
     about: (event) => aboutChange(run, event),
