@@ -66,7 +66,7 @@ const storyOf = (run, choose) => {
     const words = html("span", "", step.text === story.headline ? "The test fails here" : step.text);
     // Lines with the same words differ by their times.
     const event = alike.get(step.text).length > 1 && run.eventOf(step.event);
-    if (event) words.append(html("span", "values", ` at\u00a0${momentOf(run, event.at, 3)}`));
+    if (event) words.append(html("time", "values", ` at\u00a0${momentOf(run, event.at, 3)}`));
     if (step.place && step.place !== story.steps[at - 1]?.place) words.append(htmlWith("code", "place", ...breakable(step.place, /(?<=\/)/)));
     button.append(html("b", "", `${at + 1}`), words);
     button.addEventListener("click", () => choose.step(at));
