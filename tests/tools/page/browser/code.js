@@ -46,6 +46,8 @@ const theEditorShowsWholeFiles = async (page, _file, address) => {
   assert.ok(code && pane && code.x + 100 * column <= pane.x + pane.width, "100 columns fit");
   const cut = await page.locator("#source .notes").evaluateAll((all) => all.filter((notes) => notes.scrollWidth > notes.clientWidth).length);
   assert.equal(cut, 0, "no values are cut");
+  await page.locator("#source").evaluate((editor) => editor.scrollTo(0, 0));
+  assert.equal(await count(page, "#source [data-line='1'] .comment"), 1, "a line has its colors when it scrolls into view");
   assert.match(await page.locator("#editor").innerText(), /contains your whole source files/);
 
   await press(page, "f");

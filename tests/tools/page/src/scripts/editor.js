@@ -107,6 +107,7 @@ const editorOf = (run, code, select) => {
     const isInView = top > source.scrollTop + EDITOR_MARGIN / 2 && top < source.scrollTop + source.clientHeight - EDITOR_MARGIN;
     // The lines before the selected one have led to it, so they get most of the room.
     if (isOther || !isInView) source.scrollTop = top - source.clientHeight * 0.6;
+    colorLinesInView(file, source);
   };
 
   /** @type {(name: string) => void} */
@@ -128,6 +129,7 @@ const editorOf = (run, code, select) => {
     source.scrollTop = scrollTop;
   };
 
+  source.addEventListener("scroll", () => file && colorLinesInView(file, source));
   source.addEventListener("click", ({ target }) => {
     const element = /** @type {HTMLElement} */ (target);
     const line = Number(/** @type {HTMLElement | null} */ (element.closest(".line"))?.dataset.line);

@@ -57,20 +57,22 @@ const countWords = (count) => (count === 0
   : `This statement began ${count === 1 ? "once" : `${count} times`} in this run, on all servers and copies of their disks`);
 
 /**
- * The element of each line. Its children are the count, the number, the code and the values.
+ * The element of each line. Its children are the count, the number, the code and the values. The code has no colors
+ * until `colorLinesInView` adds them.
  * @type {(file: SourceFile) => HTMLElement[]}
  */
-const lineElements = once((/** @type {SourceFile} */ file) => file.lines.map((_, index) => {
+const lineElements = once((/** @type {SourceFile} */ file) => file.lines.map((text, index) => {
   const count = file.counts[index] ?? undefined;
   const short = count === undefined || count < 1e4 ? `${count ?? ""}` : Intl.NumberFormat("en", { notation: "compact" }).format(count);
   const counter = Object.assign(html("i", "count", short), { title: count === undefined ? "" : countWords(count) });
-  const line = htmlWith("div", count === 0 ? "line never" : "line", counter, html("i", "number", `${index + 1}`), lineCode(file, index + 1), html("span", "notes"));
+  const code = html("code", "uncolored", text.replace(/\r$/, ""));
+  const line = htmlWith("div", count === 0 ? "line never" : "line", counter, html("i", "number", `${index + 1}`), code, html("span", "notes"));
   line.dataset.line = `${index + 1}`;
   return line;
 }));
 
 /** The browser lays out only the blocks of lines that are near the view. */
-const BLOCK_LINES = 12;
+const BLOCK_LINES = 8;
 
 /** @type {(file: SourceFile) => HTMLElement[]} */
 const lineBlocks = once((/** @type {SourceFile} */ file) => Array.from({ length: Math.ceil(file.lines.length / BLOCK_LINES) }, (_, number) => {
@@ -79,3 +81,15 @@ const lineBlocks = once((/** @type {SourceFile} */ file) => Array.from({ length:
   block.style.containIntrinsicHeight = `${lines.length}lh`;
   return block;
 }));
+
+/** Lines get their colors this many pixels before they scroll into view. */
+const COLORS_AHEAD = 150;
+
+/** @type {(file: SourceFile, pane: HTMLElement) => void} */
+const colorLinesInView = (file, { scrollTop, clientHeight }) => {
+  const [from, to] = [scrollTop - COLORS_AHEAD, scrollTop + clientHeight + COLORS_AHEAD];
+  const blocks = lineBlocks(file).filter(({ offsetTop, offsetHeight }) => offsetTop < to && offsetTop + offsetHeight > from);
+  for (const code of blocks.flatMap((block) => [...block.querySelectorAll(".uncolored")])) {
+    code.replaceWith(lineCode(file, Number(code.parentElement?.dataset.line)));
+  }
+};
