@@ -227,10 +227,12 @@ const theStudentsTextStaysText = async (page, _file, address) => {
     run.strings = run.strings.map((/** @type {string} */ known) => (known === append.thread || known === sent.method ? odd : known));
     run.header.story.steps = [{ event: append.number, text: odd, place: "src/odd.rs:2" }];
     run.header.excerpts = [{ place: "src/odd.rs:2", first_line: 1, above: [odd], marked: ["", odd, ""], below: [] }];
+    run.header.place = "src/odd.rs:2";
     run.header.report = odd;
   }, "step=1&entry=1");
   const places = ["#steps", ".of-entry", ".of-heading .values", ".of-source mark", ".of-source code >> nth=0", "#report pre"];
   for (const place of places) assert.ok((await text(page, place)).includes(odd), place);
+  assert.equal(await text(page, ".of-source h3"), "The report's place to start");
   await press(page, "Home");
   await press(page, "ArrowRight");
   assert.ok((await text(page, ".of-heading h2")).includes(odd));

@@ -81,8 +81,11 @@ const sourceSection = (subject) => {
   const places = [isFailure(subject) && header.place, header.story.steps[subject.chosen.step]?.place].filter(Boolean);
   /** @type {Excerpt[]} */
   const excerpts = header.excerpts ?? [];
-  return excerpts.filter((excerpt) => places.some((place) => `${place}:`.startsWith(`${excerpt.place}:`)))
-    .flatMap((excerpt) => [html("h3", "", excerpt.place), excerptElement(excerpt, `${header.place}:`.startsWith(`${excerpt.place}:`) ? header.mark_label : undefined)]);
+  return excerpts.filter((excerpt) => places.some((place) => `${place}:`.startsWith(`${excerpt.place}:`))).flatMap((excerpt) => {
+    if (!`${header.place}:`.startsWith(`${excerpt.place}:`)) return [html("h3", "", excerpt.place), excerptElement(excerpt)];
+    // The marked line may have run at another time than the selected event, or on another node.
+    return [html("h3", "", "The report's place to start"), html("p", "values", excerpt.place), excerptElement(excerpt, header.mark_label)];
+  });
 };
 
 /**
