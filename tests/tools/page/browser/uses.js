@@ -26,7 +26,6 @@ const theNeighbourIsMarked = async (page) => {
   assert.match(await text(page, "#neighbour"), /^The run passes without: S1 crashes/);
   await page.locator("#neighbour").click();
   assert.equal(await count(page, "#picture path.parting"), 1);
-  assert.equal(await text(page, "#picture text.parting"), "the run passes without this");
   assert.match(await text(page, "#again"), /^cargo lab replay planted.run/);
 };
 

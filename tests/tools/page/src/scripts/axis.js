@@ -33,9 +33,9 @@ const axisOf = (run, drawn, room, zoom = 1) => {
   for (const event of new Set(run.header.story.steps.map((step) => run.eventOf(step.event)))) {
     if (event && !drawn.marks.some(({ changes }) => changes.includes(event))) row(event, { column: pinColumnOf(drawn, event) });
   }
-  // The line at which a run that passes parts from this one has its words above it.
+  // The line at which a run that passes parts from this one.
   const parting = run.eventOf(run.header.story.neighbour?.event);
-  if (parting) row(parting, { above: 30, below: 10 });
+  if (parting) row(parting, { above: 12, below: 10 });
   if (run.eventOf(run.header.whole_from)) row(run.eventOf(run.header.whole_from), { above: 30, below: 10 });
   if (run.events.length > 0) row(run.events.at(-1));
   rows.sort((a, b) => a.event.number - b.event.number);

@@ -349,7 +349,7 @@ const pictureOf = (run, drawn, axis, colour) => {
         group.append(element);
       }
     }
-    if (isNew) drawOverlay(columnX, { width, leftOf, widthOf }, chosen, selected, { left, shownWidth });
+    if (isNew) drawOverlay(columnX, { width, leftOf, widthOf }, chosen, selected);
     if (isChanged) placeLabels(target, width);
   };
 
@@ -360,7 +360,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     return sides[0].party !== sides[1].party && sides.some(({ party, isClosed }) => party.canClose && !isClosed);
   };
 
-  const drawOverlay = (columnX, { width, leftOf, widthOf }, chosen, selected, { left, shownWidth }) => {
+  const drawOverlay = (columnX, { width, leftOf, widthOf }, chosen, selected) => {
     pins.replaceChildren();
     const add = adderTo(pins);
     // Each node has a lifeline, also while it has no bar.
@@ -390,11 +390,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     if (sinceEvent) add("path", { class: "lasts", d: `M2 ${axis.heightOf(sinceEvent)}V${axis.end}` });
     if (run.header.verdict === "fail" && run.events.length > 0) add("path", { class: "end", d: `M0 ${axis.end}H${width}` });
     const parting = run.eventOf(run.header.story.neighbour?.event);
-    if (parting) {
-      const y = axis.heightOf(parting);
-      add("path", { class: "parting", d: `M${GUTTER} ${y}H${width}`, "data-event": parting.number });
-      add("text", { class: "parting", x: Math.min(width, left + shownWidth) - 8, y: y - 6 }, "the run passes without this");
-    }
+    if (parting) add("path", { class: "parting", d: `M${GUTTER} ${axis.heightOf(parting)}H${width}`, "data-event": parting.number });
     drawPins(add, columnX, widthOf, chosen);
   };
   return { draw, trace };
