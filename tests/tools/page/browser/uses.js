@@ -193,7 +193,7 @@ const labelsDescribeTheArrowsBesideThem = async (page) => {
     return [beats.flatMap((count) => count.labels), beats.filter(isBeside).length];
   });
   assert.equal(beside, 0, "no count of hidden messages stands at the start of an arrow");
-  assert.ok(labels.length > 0 && labels.every((label) => label.includes("hidden")), `${labels}`);
+  assert.ok(labels.length > 0 && labels.every((label) => / (hidden|lost)$/.test(label)), `${labels}`);
   await press(page, "Home");
   assert.ok((await texts(page, "#picture .saying")).includes("asks for a vote"), "a request is labelled without zooming");
 };
@@ -211,12 +211,12 @@ const thePossibleCauseComesFirst = async (page) => {
   assert.match(await text(page, "#inspector h2"), /warning.*missed-notification/);
 };
 
-const aLostHeartbeatNamesItsReceiver = async (page) => {
+const lostHeartbeatsAreCounted = async (page) => {
   const labels = await page.evaluate(() => {
     const run = readRun(JSON.parse(document.getElementById("run").textContent));
     return drawnOf(run).beats.filter(({ lost }) => lost > 0).flatMap((beats) => beats.labels);
   });
-  assert.ok(labels.length > 0 && labels.every((label) => /to S\d/.test(label)), `each names its receiver: ${labels}`);
+  assert.ok(labels.length > 0 && labels.every((label) => /^\d+ (of \d+ )?((heartbeat|message)s? )?lost$/.test(label)), `${labels}`);
 };
 
 const aDelayedMessageIsDrawn = async (page) => {
@@ -252,7 +252,7 @@ const uses = [
   ["red/what-if-own.html", aPauseIsDrawn],
   ["red/warning.html", aWarningIsMarked],
   ["red/waits.html", thePossibleCauseComesFirst],
-  ["many_elections_2a.html", aLostHeartbeatNamesItsReceiver],
+  ["many_elections_2a.html", lostHeartbeatsAreCounted],
   ["red/version-1.html", theViolatedRuleIsSelected],
   ["red/version-2.html", theViolatedRuleIsSelected],
   ["red/deadlock.html", twoOrdersOfLocksAreDrawn],

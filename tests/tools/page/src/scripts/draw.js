@@ -309,7 +309,7 @@ const pictureOf = (run, drawn, axis, colour) => {
       sayings: (add, message) => drawSayings(add, columnX, message, message.sent === selected?.sent),
       // A click on a cross must not reach an arrow that passes behind it.
       crosses: (add, message) => add("circle", { class: "target", r: 7, ...stubOf(columnX, message) }),
-      beats: (add, beat) => add(sideLabel("quiet", [...beat.labels, ...beat.shortLabels], Math.floor(Math.min(widthOf(beat.column) - 20, width - leftOf(beat.column) - 36) / 6.9), { x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 })),
+      beats: (add, beat) => add(sideLabel("quiet", beat.labels, Math.floor(Math.min(widthOf(beat.column) - 20, width - leftOf(beat.column) - 36) / 6.9), { x: columnX(beat.column) + 16, y: axis.heightOf(beat.event) + 4 })),
       notes: (add, note) => add(diamond(columnX(note.column) - 14, axis.heightOf(note.event))),
       marks: (add, mark) => {
         const isLast = leftOf(mark.column + 1) > width - 1;

@@ -265,7 +265,7 @@ const counted = (run, heartbeats, marks, messages, cuts) => {
   for (const message of heartbeats) {
     const { sent, arrived, losses } = message;
     const key = `${sent.from} ${before(sent.number)}`;
-    if (!groups.has(key)) groups.set(key, { column: sent.from, event: sent, count: 0, lost: 0, missed: new Set(), messages: [], what: "heartbeat" });
+    if (!groups.has(key)) groups.set(key, { column: sent.from, event: sent, count: 0, lost: 0, messages: [], what: "heartbeat" });
     const group = groups.get(key);
     group.count += 1;
     group.messages.push(message);
@@ -273,17 +273,12 @@ const counted = (run, heartbeats, marks, messages, cuts) => {
     if (arrived.length > 0 || losses.length === 0) continue;
     group.firstLost ??= sent;
     group.lost += 1;
-    group.missed.add(sent.to);
   }
   return [...groups.values()].map((group) => {
     const { count, lost, what } = group;
     const all = `${count} ${what}${count === 1 ? "" : "s"}`;
-    // Within a group, a server goes by its short name.
-    const to = `to ${[...group.missed].sort((a, b) => a - b).map((node) => nameOf(run, node).split("/").at(-1)).join(" ")}`;
-    // Even the shortest form says that the messages are not drawn, and who has missed some.
-    const labels = lost === 0 ? [`${all} hidden`, `${count} hidden`]
-      : [`${all} hidden, ${lost} ${to} lost`, `${count} hidden, ${lost} ${to} lost`, `${count} hidden, \u00d7 ${to}`];
-    // In a narrow column, the inspector has to say the rest.
-    return { ...group, labels, shortLabels: lost === 0 ? [] : [`${lost} of ${count} lost`, `${lost} lost`] };
+    if (lost === 0) return { ...group, labels: [`${all} hidden`, `${count} hidden`] };
+    // The inspector says who has missed them.
+    return { ...group, labels: [lost === count ? `${all} lost` : `${lost} of ${all} lost`, `${lost} of ${count} lost`] };
   });
 };
