@@ -6,8 +6,8 @@ const labelsOf = (event) => {
   const { action, ballot, state, version } = event;
   const short = `${action === "choose" ? "accept" : action}s ${ballot}`;
   if (action === "refuse") return [`refuses ${state === undefined ? "Prepare" : "Accept"} ${ballot}`, short];
-  if (state === undefined) return [short, ballot];
-  return [`${short}: ${valueOf(event)} v${version}${action === "choose" ? ", chosen" : ""}`, short, ballot];
+  if (state === undefined) return [short];
+  return [`${short}: ${valueOf(event)} v${version}${action === "choose" ? ", chosen" : ""}`, short];
 };
 
 extendPage((run) => {

@@ -25,11 +25,9 @@ const fitting = (forms, room) => forms.map(plain).find((form) => form.length <= 
 const sideLabel = (className, forms, room, spot, opposite) => {
   const words = fitting(forms, Math.max(room, 0));
   const spill = Math.max(SPILLING_MAX, opposite?.room ?? 0);
-  // At the right edge, a longer form on the left is better than the shortest one.
-  const acceptable = room < SPILLING_MAX && spill > SPILLING_MAX && forms.length > 1 ? forms.slice(0, -1) : forms;
-  if (acceptable.some((form) => plain(form) === words) || room >= spill) return svg("text", { ...spot, class: className }, words);
+  if (forms.some((form) => plain(form) === words) || room >= spill) return svg("text", { ...spot, class: className }, words);
   const spots = [{ ...spot, before: 0 }, ...(opposite ? [{ x: opposite.x, y: spot.y, before: 1 }] : [])];
-  return arrowLabel(className, fitting(acceptable.slice(-1), spill), { rank: 1, spots, isNeeded: true });
+  return arrowLabel(className, fitting(forms.slice(-1), spill), { rank: 1, spots, isNeeded: true });
 };
 
 // Things by how far down they are, so that each frame looks only at those in view. `placeOf` says from where to where.

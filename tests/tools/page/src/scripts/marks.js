@@ -153,6 +153,12 @@ const callsOf = (run, named) => {
 
 const STALL_WORDS = new Map([["stall", "stalls"], ["stall_end", "continues"]]);
 
+// The shortest labels in a record are for columns of any width. These say nothing on their own, or something else.
+const CRYPTIC_LABEL = /^([\d\u2013]+|for \S+|(leads|sees) \d+|ends)$/;
+
+// The labels of a mark that a reader can understand. Without its restart, a crash would say that the server is down.
+const clearLabels = ([whole, ...shorter]) => [whole, ...shorter.filter((label) => !CRYPTIC_LABEL.test(label) && label.includes("restarts") === whole.includes("restarts"))];
+
 // The marks, bars, notes and cuts of all servers. The `column` of each is its node.
 const changesOf = (run, view) => {
   const servers = run.columns;
@@ -183,7 +189,7 @@ const changesOf = (run, view) => {
     fold.step(event);
     if (server !== undefined && CHANGES.has(event.kind)) bar(server, lastMarks.get(server)?.event.at === event.at ? lastMarks.get(server).event : event);
     if (event.labels?.length > 0) {
-      marks.push({ column: server, event, changes: [], labels: event.labels, term: null });
+      marks.push({ column: server, event, changes: [], labels: clearLabels(event.labels), term: null });
       if (event.kind === "warning") marks.at(-1).changes.push(event);
       else lastMarks.set(server, marks.at(-1));
     }
