@@ -108,13 +108,16 @@ const placeLabels = (picture, width) => {
     if (element.matches("text:not(.pin-number)")) setPlate(element, needsPlate(element, box) ? box : undefined);
   }
   const arrows = select(".message").map((arrow) => arrowLines.get(arrow)).filter((line) => line !== undefined);
+  const chosen = select(".message.chosen").map((arrow) => arrowLines.get(arrow)).filter((line) => line !== undefined);
   for (const { element, plan, box } of labels.sort((a, b) => a.plan.rank - b.plan.rank)) {
     const boxes = plan.spots.map(({ x, y, before }) => {
       const left = Math.max(GUTTER, Math.min(width - box.width - 2, x - before * box.width));
       return { x: left, y: y + box.y, width: box.width, height: box.height };
     });
+    // On the selected arrow, the label of another message would seem to be its own.
+    const avoided = plan.avoidsArrows ? arrows : element.matches(".saying:not(.selected)") ? chosen : [];
     /** @type {(spot: Box) => boolean} */
-    const fits = (spot) => spot.x >= GUTTER && spot.x + spot.width <= width && isFree(spot) && !(plan.avoidsArrows && arrows.some((line) => crosses(line, spot)));
+    const fits = (spot) => spot.x >= GUTTER && spot.x + spot.width <= width && isFree(spot) && !avoided.some((line) => crosses(line, spot));
     const clear = boxes.flatMap((spot) => besideBars(spot, wideBars)).find((spot) => fits(spot) && !wideBars.some((bar) => boxesTouch(spot, bar)));
     const free = clear ?? (plan.isNeeded ? boxes.find(fits) : undefined);
     element.setAttribute("visibility", free ? "inherit" : "hidden");
