@@ -26,8 +26,8 @@ const aSecondAttemptStandsBesideAPausedOne = async (page, file, address) => {
   const second = calls.find(({ subject, number }) => subject === first?.subject && number > pause.number);
   assert.ok(first && second, `${file} repeats the task of a paused worker`);
   await goTo(page, address, `event=${second.number}`);
-  const paused = `map of ${first.subject}: attempt 1 of 2, by W${first.node - 1}, which is paused`;
-  const repeated = `map of ${first.subject}: attempt 2 of 2, by W${second.node - 1}`;
+  const paused = `map of ${first.subject}: an attempt by W${first.node - 1}, which is paused`;
+  const repeated = `map of ${first.subject}: an attempt by W${second.node - 1}`;
   assert.deepEqual(await titles(page, "#states .asleep"), [paused]);
   const boxOf = (/** @type {string} */ about) => page.locator(`#picture [data-about^="${about}"] rect`).boundingBox();
   const [left, right] = [await boxOf(paused), await boxOf(repeated)];
@@ -118,10 +118,10 @@ const eachTaskAgreesWithTheRecord = async (page, _file, address) => {
     assert.deepEqual(events, expected.map(({ number }) => number).sort((one, other) => one - other), title);
   }
   await goTo(page, address, "step=1");
-  await click(page, '#picture [data-about^="map of in-1: attempt 1"] text');
+  await click(page, '#picture [data-about^="map of in-1: an attempt"][data-about*="until killed"] text');
   assert.equal(await text(page, ".of-operation h3"), "The map of in-1");
-  assert.match(await text(page, ".of-operation [aria-current]"), /Attempt 1 begins on W\d$/);
-  assert.match(await text(page, ".of-operation"), /Attempt 2 begins on W\d, 10\.\d+ s after attempt 1, which was killed/);
+  assert.match(await text(page, ".of-operation [aria-current]"), /W\d calls map$/);
+  assert.match(await text(page, ".of-operation"), /W\d calls map, 10\.\d+ s after W\d, whose attempt was killed/);
 };
 
 module.exports.uses = [

@@ -59,9 +59,9 @@ const chartOf = (run, job) => {
     const subject = taskName(job, phase, number);
     const own = attempts.filter(({ from }) => from.function === phase && from.task === number);
     const laneWidth = room / (1 + Math.max(0, ...own.map(({ lane }) => lane)));
-    const ofAttempts = own.flatMap(({ from, to, lane, pauses, isKilled }, index) => {
+    const ofAttempts = own.flatMap(({ from, to, lane, pauses, isKilled }) => {
       const worker = nameOf(run, from.node);
-      const about = `${subject}: attempt ${index + 1} of ${own.length}, by ${worker}`;
+      const about = `${subject}: an attempt by ${worker}`;
       const tint = `w${Number(worker.slice(1)) % WORKER_TINTS}`;
       const bar = { x: x + lane * laneWidth, width: laneWidth, worker, event: from };
       return [

@@ -1,6 +1,6 @@
 // @ts-check
-// Gives each task its life, so that a reader can follow it. The record does not show why the coordinator hands a task
-// out again, so a life says what had become of the earlier attempt by then.
+// Gives each task its life, so that a reader can follow it. The record does not show when or why the coordinator
+// hands a task out, so attempts have no numbers. A life says what had become of the previous caller's attempt by then.
 
 /** @type {(job: RunEvent, phase: string, number: number) => string} */
 const taskName = (job, phase, number) => (phase === "map" ? `map of ${job.inputs[number]}` : `reduce of partition ${number}`);
@@ -18,8 +18,8 @@ const tasksOf = (run, job) => {
   return [...tasks].map(([name, attempts]) => {
     const lines = attempts.flatMap(({ from, events }, index) => {
       const earlier = attempts[index - 1];
-      const since = earlier && `, ${momentOf(run, from.at - earlier.from.at, 3)} s after attempt ${index}, which ${stateOfAttempt(earlier, from)}`;
-      const first = { event: from, text: `Attempt ${index + 1} begins on ${nameOf(run, from.node)}${since ?? ""}`, isStrong: true };
+      const since = earlier && `, ${momentOf(run, from.at - earlier.from.at, 3)} s after ${nameOf(run, earlier.from.node)}, whose attempt ${stateOfAttempt(earlier, from)}`;
+      const first = { event: from, text: `${nameOf(run, from.node)} calls ${from.function}${since ?? ""}`, isStrong: true };
       return [first, ...events.map((event) => ({ event }))];
     });
     return { title: `The ${name}`, lines: lines.sort((one, other) => one.event.number - other.event.number) };
