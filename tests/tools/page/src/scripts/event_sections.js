@@ -9,7 +9,9 @@ const headingSection = (subject) => {
   const { run, chosen, event } = subject;
   const own = isTransfer(event) ? transferWords(run, event) : markWords(run, event);
   // The story has the words of its own lines, and the top of the page has those of the failure.
-  const isTold = ["violation", "fail"].includes(event.kind) || own.replaceAll(":", "") === run.header.story.steps[chosen.step]?.text.replaceAll(":", "");
+  const told = run.header.story.steps[chosen.step]?.text;
+  const isTold = ["violation", "fail"].includes(event.kind) || own.replaceAll(":", "") === told?.replaceAll(":", "")
+    || (event.kind === "invoke" && told === `${clientNameOf(run, event)} begins with ${event.what}`);
   const heading = !(chosen.step >= 0 && isTold) && htmlWith("h2", isFailure(subject) ? "wrong" : "", chosen.step >= 0 && html("b", "", `${chosen.step + 1}`), own);
   const [from, to] = sectionAround(run, run.placeOf(event.number));
   const changes = event.labels || event.joins ? run.events.slice(from, to + 1).filter((other) => other.labels || other.joins) : [];
