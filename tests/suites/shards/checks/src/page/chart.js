@@ -29,7 +29,11 @@ const chartLayers = (run, axis, followed) => {
     // The names stand in rows across all strips, and once more where a period begins.
     for (let y = from + 20; owner && y < to - 4; y = Math.ceil((y + 30) / OWNERS_APART) * OWNERS_APART) {
       if (taken.some((other) => Math.abs(other - y) < 16)) continue;
-      signs.push({ ...shared, from: y, to: y, draw: (add) => add("text", { class: "owner", style: `stroke:${tintOf(owner)}`, x: leftOf(shard) + STRIP / 2 - 1, y: y + 4 }, owner) });
+      const drawName = (add) => {
+        if (holders.some(({ isFrozen }) => isFrozen)) add("rect", { x: leftOf(shard), y: y - 6, width: STRIP - 2, height: 14, fill: tintOf(owner) });
+        add("text", { class: "owner", style: `stroke:${tintOf(owner)}`, x: leftOf(shard) + STRIP / 2 - 1, y: y + 4 }, owner);
+      };
+      signs.push({ ...shared, from: y, to: y, draw: drawName });
     }
   }
   for (const event of steps) {
