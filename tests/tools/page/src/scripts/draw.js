@@ -287,7 +287,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     for (const [{ sent }, element] of layers.get("messages").shown) element.classList.toggle("cause", traced.has(sent.number));
   };
 
-  const draw = (top, { width, chart, leftOf, widthOf }, height, chosen, left = 0, shownWidth = width) => {
+  const draw = (top, { width, chart, leftOf, widthOf }, height, chosen, left = 0) => {
     times.setAttribute("transform", `translate(${left})`);
     backdrop.setAttribute("visibility", left > 0 ? "inherit" : "hidden");
     const columnX = (at) => leftOf(at) + 18;
@@ -317,7 +317,7 @@ const pictureOf = (run, drawn, axis, colour) => {
         drawMark(add, columnX(mark.column), [before, after], mark, chosen);
       },
     };
-    const now = `${width} ${leftOf(0)} ${left} ${shownWidth} ${chosen.event} ${chosen.step} ${chosen.rowNode} ${chosen.isOfOtherTurn}`;
+    const now = `${width} ${leftOf(0)} ${chosen.event} ${chosen.step} ${chosen.rowNode} ${chosen.isOfOtherTurn}`;
     const isNew = now !== last;
     last = now;
     let isChanged = isNew;

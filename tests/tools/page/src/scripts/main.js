@@ -70,10 +70,10 @@ const start = () => {
     requestAnimationFrame(() => {
       isAsked = false;
       if (view.play) return;
-      const { scrollTop, scrollLeft, clientHeight, clientWidth } = scroll;
+      const { scrollTop, scrollLeft, clientHeight } = scroll;
       for (const id of ["bands", "states"]) document.getElementById(id).style.setProperty("--scrolled", `${scrollLeft}px`);
       drawOverview(scrollTop, clientHeight, false);
-      picture.draw(scrollTop, geometry, clientHeight, chosen, scrollLeft, clientWidth);
+      picture.draw(scrollTop, geometry, clientHeight, chosen, scrollLeft);
     });
   };
 
