@@ -194,6 +194,8 @@ const labelsDescribeTheArrowsBesideThem = async (page) => {
   });
   assert.equal(beside, 0, "no count of hidden messages stands at the start of an arrow");
   assert.ok(labels.length > 0 && labels.every((label) => / (hidden|lost)$/.test(label)), `${labels}`);
+  const forms = await page.evaluate(() => drawnOf(readRun(JSON.parse(document.getElementById("run").textContent))).marks.flatMap((mark) => mark.labels.slice(1)));
+  assert.deepEqual(forms.filter((form) => /^(\d|for |leads \d)/.test(form)), [], "even a short label says what happens");
   await press(page, "Home");
   assert.ok((await texts(page, "#picture .saying")).includes("asks for a vote"), "a request is labelled without zooming");
 };
