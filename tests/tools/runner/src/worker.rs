@@ -10,7 +10,6 @@
 //! the recorded events are still in memory.
 
 use std::fs::File;
-use std::io::BufRead;
 use std::process::ExitCode;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
@@ -36,8 +35,10 @@ const PRINT_TIMEOUT: Duration = Duration::from_millis(200);
 ///
 /// It does not return while the pool's process lives. When that process dies, this process ends too, even during a run.
 pub fn serve(registry: &Registry) -> ExitCode {
-    let mut lines = read_requests().into_iter();
-    let (Ok(stdout), Some(token)) = (own_stdout(), lines.next()) else { return ExitCode::FAILURE };
+    let (Ok(stdout), Some(Ok(token))) = (own_stdout(), std::io::stdin().lines().next()) else {
+        return ExitCode::FAILURE;
+    };
+    let requests = read_requests();
     let reply = Arc::new(move |reply: &WorkerReply| {
         if send(&mut &stdout, &token, reply).is_err() {
             std::process::exit(0); // The pool is gone.
@@ -48,9 +49,7 @@ pub fn serve(registry: &Registry) -> ExitCode {
     logger::install(); // Do this now, so that a `RUST_LOG` warning is not taken for a run's output.
     let print_check = PrintCheck::start();
     reply(&WorkerReply::Ready);
-    for line in lines {
-        // Parse from bytes, as the pool does for replies, so that shared deserializers are compiled only once.
-        let request: WorkerRequest = serde_json::from_slice(line.as_bytes()).expect("the pool sends requests");
+    for request in requests {
         reply(&WorkerReply::Begin);
         let job = request.job(registry).expect("the pool has the same registry");
         let report = execute(job, request.mode, &request.task);
@@ -133,16 +132,17 @@ pub(crate) fn locate_change(report: &mut Report, record: &Record, statement: Opt
     report.change = change;
 }
 
-/// Reads the lines of standard input on another thread. At the end of the input that thread exits the process, so that
-/// an endless run dies with its pool.
-fn read_requests() -> mpsc::Receiver<String> {
-    let (sender, lines) = mpsc::channel();
+/// Reads the requests on another thread. At the end of standard input, that thread exits the process, so that an
+/// endless run dies with its pool.
+fn read_requests() -> mpsc::Receiver<WorkerRequest> {
+    let (sender, requests) = mpsc::channel();
     std::thread::spawn(move || {
         // The lock is taken before the first test begins, and is never released.
-        let _ = std::io::stdin().lock().lines().map_while(Result::ok).try_for_each(|line| sender.send(line));
+        let mut stdin = std::io::stdin().lock();
+        while WorkerRequest::read(&mut stdin).is_some_and(|request| sender.send(request).is_ok()) {}
         std::process::exit(0);
     });
-    lines
+    requests
 }
 
 /// Returns a duplicate of standard output, which no other code can lock or close.

@@ -44,6 +44,10 @@ pub struct RunArtifacts {
 }
 
 impl RunArtifacts {
+    /// Drops the artifacts with this crate's optimized code. The watchers own many small collections.
+    #[inline(never)]
+    pub fn free(self) {}
+
     /// Returns a `RunLog` that shares its data with these artifacts, for a testbed to write to.
     pub(super) fn log(&self) -> RunLog {
         let mut log = RunLog::default();

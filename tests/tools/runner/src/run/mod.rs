@@ -7,6 +7,7 @@
 //!
 //! Boundary: This module runs tests and returns their results. It does not format reports.
 
+mod as_json;
 mod captured_output;
 mod continuation;
 mod determinism;

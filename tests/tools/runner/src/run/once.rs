@@ -298,6 +298,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         }
     }
     run.warnings = log.warnings();
+    artifacts.free();
     (run, trace, record)
 }
 

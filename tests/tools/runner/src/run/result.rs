@@ -18,10 +18,10 @@ use super::job::Job;
 use super::saved::Saved;
 use super::sources::quoted_path;
 use super::statement::{Change, Statement};
-use super::strictness;
 use super::swarm_scenario::SwarmScenario;
 use super::transcript::Transcript;
 use super::variations::Variations;
+use super::{as_json, strictness};
 
 /// The result of running one test with one seed. A worker process sends a `Run<()>`, because its pool knows the job.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -35,13 +35,11 @@ pub struct Run<J = Job> {
     /// The state in which the run left its process: intact, damaged or dead.
     pub(crate) process: ProcessState,
     /// The run's warnings that were not fatal, without repeats, in the order in which they were found.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(with = "as_json")]
     pub warnings: Vec<Finding>,
     /// Remarks for the reader that do not affect the score.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remarks: Vec<String>,
     /// The faults that the test has injected, one per line.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<String>,
     /// The faults, preemptions and other random decisions that the run took. It is filled in only during shrinking, and
     /// in the replay of a `.run` file.
@@ -65,7 +63,7 @@ pub enum Outcome {
     Failed(Box<Failure>),
     /// The test failed in a shrunk run, but that counts as a pass: the test may depend on a fault that shrinking has
     /// removed.
-    Excused(Box<Finding>),
+    Excused(#[serde(with = "as_json")] Box<Finding>),
     /// The run has no verdict, because the host machine did not let it finish. The string says why.
     Unknown(String),
 }
@@ -74,6 +72,7 @@ pub enum Outcome {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Failure {
     /// The finding that failed the run: which check failed, and on what data.
+    #[serde(with = "as_json")]
     pub finding: Finding,
     /// Which thread was running when the failure was found, with the time and its source line.
     pub(crate) caused_by: Option<CausedBy>,
@@ -161,7 +160,6 @@ pub struct Stats {
     /// True if the test ran on OS threads, so that no seed reproduces the run.
     pub is_real: bool,
     /// True if shrinking has left out a fault that the test's assertions rely on.
-    #[serde(default)]
     pub(crate) is_off_script: bool,
     /// The number of servers.
     pub servers: usize,
@@ -186,16 +184,15 @@ pub struct Stats {
     /// How much the run used of each resource that has a limit, by the resource's name.
     pub usage: BTreeMap<String, ResourceUsage>,
     /// True if the run ended after an adversary's last fault, while the cluster was expected to recover.
-    #[serde(default)]
     pub ends_in_recovery: bool,
     /// The longest election timeout that the program under test declares.
-    #[serde(default)]
     pub election_timeout: Duration,
 }
 
 /// The identity of a failure, without the details that vary between runs. Shrinking must preserve it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct FailureSignature {
+    #[serde(with = "as_json")]
     finding: Signature,
     kind: Kind,
     /// The name of the thread at fault with its digits removed, so that the same thread of another server or client
@@ -315,42 +312,31 @@ pub struct Report<J = Job> {
     /// The run that is reported. After shrinking, this is the shrunk run.
     pub run: Run<J>,
     /// The `.run` file that selects the run's faults and other random decisions, or `None` if the seed alone does.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub saved: Option<Saved>,
     /// The duration and the random decisions (such as faults) of the run before shrinking, if it was shrunk.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub original: Option<Original>,
     /// The events that led to the failure, if the run was recorded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(with = "as_json")]
     pub story: Option<Story>,
     /// The place to start, if the run was recorded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) mark: Option<story::Mark>,
     /// Where the time went, if the run was too slow.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) account: Option<story::TimeAccount>,
     /// The change to a field of a server's view that the failure is about, if the run was recorded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) change: Option<Change>,
     /// The statement that made that change, if it was found.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) statement: Option<Statement>,
     /// The program's own output, if the run was recorded and failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) transcript: Option<Transcript>,
     /// The path of the run's HTML page, relative to the root of the workspace.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) page: Option<String>,
     /// The time and the description of each event that ends a fault, such as a restart or a healed link. It is filled
     /// in only if the run was replayed from a `.run` file.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) repairs: Vec<(Duration, String)>,
     /// If a check of the disk found unsaved state and ended the run early: the rule that the run breaks later without
     /// that check, and when.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) symptom: Option<(RuleId, Duration)>,
     /// How the run ended when it was repeated in a fresh process, if that differs from the first result.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) isolated_ending: Option<String>,
     /// True if recording the run would exceed the budget of a report.
     pub(crate) is_too_long: bool,

@@ -138,16 +138,14 @@ impl Process {
         task: &Task,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<(Report, Option<Self>), String> {
-        let request = WorkerRequest::new(job, self.setting.mode, task.clone());
-        let request = serde_json::to_string(&request).expect("plain data is valid JSON") + "\n";
         // A request may exceed the pipe's capacity, so send it only once the worker is ready to read.
-        let mut request = Some(request);
+        let mut request = Some(WorkerRequest::new(job, self.setting.mode, task.clone()).to_bytes());
         (self.checked, self.stopwatch) = (Instant::now(), Stopwatch::default());
         let mut is_ready = self.runs_before > 0;
         let mut fatal = None;
         let (mut report, output, is_fit) = loop {
             if let Some(request) = request.take_if(|_| is_ready) {
-                let _ = self.requests.write_all(request.as_bytes()); // If the process is dead, its pipe will show it.
+                let _ = self.requests.write_all(&request); // If the process is dead, its pipe will show it.
             }
             let (status, output) = match self.receive(is_cancelled) {
                 Received::Cancelled => return Err(String::new()),

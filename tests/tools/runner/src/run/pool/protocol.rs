@@ -1,8 +1,9 @@
 //! Defines and encodes the messages exchanged between a pool and its worker processes.
 //!
-//! The pool first writes a random token to the worker's standard input, followed by one line of JSON per request.
-//! Replies come back through a single pipe that serves as both the worker's standard output and its standard error, so
-//! they are mixed with anything that the code under test prints.
+//! The pool first writes a random token to the worker's standard input, followed by requests that are prefixed with
+//! their lengths. Replies come back through a single pipe that serves as both the worker's standard output and its
+//! standard error, so they are mixed with anything that the code under test prints. Both are encoded with bincode,
+//! because this crate is not optimized, and JSON would be a large part of a short run.
 //!
 //! To separate replies from that output, the worker splits each reply into *frames*. A frame is a line that starts with
 //! the token, which only the pool and the worker know. Frames are small enough to be written to a pipe atomically, so
@@ -10,22 +11,26 @@
 //! case the code under test has printed an incomplete line.
 
 use std::hash::{BuildHasher, RandomState};
-use std::io::Write;
+use std::io::{Read, Write};
 use std::time::Duration;
 
 use grading::suites::Registry;
 use grading::watch::Strictness;
 use labsim::shrink::Trial;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::run::statement::{Change, Statement};
-use crate::run::{FailureSignature, Job, Mode, Outcome, Report, Saved, ScenarioFile, TestCase};
+use crate::run::{FailureSignature, Job, Mode, Outcome, Report, Saved, ScenarioFile, TestCase, as_json};
 
 /// The largest size of a frame (one piece of a worker's reply), in bytes. POSIX guarantees that a pipe write of this
 /// size is atomic, so other output cannot land inside a frame.
 const FRAME_BYTES_MAX: usize = 512;
-/// The byte that marks the last frame of a reply. All earlier frames are marked with `MORE`.
+/// The byte that marks the last frame of a reply.
 const LAST: u8 = b'.';
+/// The byte that marks a frame after which the reply has a newline, which no frame can contain.
+const NEWLINE: u8 = b'/';
+/// The byte that marks all other frames.
 const MORE: u8 = b'+';
 
 /// Generates the random token that marks one worker's reply lines among the test's output. It cannot be guessed, since
@@ -42,6 +47,7 @@ pub(crate) struct WorkerRequest {
     test: String,
     scenario: Option<u64>,
     seed: u64,
+    #[serde(with = "as_json")]
     strictness: Strictness,
     pub(crate) mode: Mode,
     pub(crate) task: Task,
@@ -51,6 +57,20 @@ impl WorkerRequest {
     pub(super) fn new(Job { case, seed, strictness }: Job, mode: Mode, task: Task) -> Self {
         let test = case.file.map_or_else(|| case.test.name.to_owned(), ScenarioFile::stored);
         Self { test, scenario: case.scenario, seed, strictness, mode, task }
+    }
+
+    pub(super) fn to_bytes(&self) -> Vec<u8> {
+        let message = encode(self);
+        [&message.len().to_ne_bytes(), &message[..]].concat()
+    }
+
+    /// Returns `None` at the end of the input.
+    pub(crate) fn read(from: &mut impl Read) -> Option<Self> {
+        let mut length = [0; size_of::<usize>()];
+        from.read_exact(&mut length).ok()?;
+        let mut message = vec![0; usize::from_ne_bytes(length)];
+        from.read_exact(&mut message).ok()?;
+        Some(decode(&message))
     }
 
     /// Rebuilds the requested job by looking up its test in the worker's registry.
@@ -127,21 +147,32 @@ pub(crate) enum WorkerReply {
     Done { exits: bool, report: Box<Report<()>> },
 }
 
+fn encode(message: &impl Serialize) -> Vec<u8> {
+    bincode::serde::encode_to_vec(message, bincode::config::standard()).expect("a message is plain data")
+}
+
+fn decode<T: DeserializeOwned>(message: &[u8]) -> T {
+    let decoded = bincode::serde::decode_from_slice(message, bincode::config::standard());
+    decoded.expect("a process of the same build has sent this").0
+}
+
 /// Sends a worker's reply to the pool, split into frames that are each small enough for an atomic pipe write.
 pub(crate) fn send(to: &mut impl Write, token: &str, reply: &WorkerReply) -> std::io::Result<()> {
-    let message = serde_json::to_vec(reply).expect("plain data is valid JSON");
-    let around = token.len() + 3; // Two newlines and the `MORE` or `LAST` byte.
-    let mut chunks = message.chunks(FRAME_BYTES_MAX - around).peekable();
-    while let Some(chunk) = chunks.next() {
-        let mut frame = Vec::with_capacity(FRAME_BYTES_MAX);
-        frame.push(b'\n');
-        frame.extend_from_slice(token.as_bytes());
-        frame.push(if chunks.peek().is_some() { MORE } else { LAST });
-        frame.extend_from_slice(chunk);
-        frame.push(b'\n');
-        to.write_all(&frame)?; // A single write keeps the frame atomic.
+    let room = FRAME_BYTES_MAX - token.len() - 3; // A frame also has two newlines and its mark.
+    let mut rest = &encode(reply)[..];
+    loop {
+        let chunk = &rest[..rest.len().min(room)];
+        let (mark, chunk) = match memchr::memchr(b'\n', chunk) {
+            Some(end) => (NEWLINE, &chunk[..end]),
+            None if chunk.len() < rest.len() => (MORE, chunk),
+            None => (LAST, chunk),
+        };
+        to.write_all(&[b"\n", token.as_bytes(), &[mark], chunk, b"\n"].concat())?; // A single write is atomic.
+        if mark == LAST {
+            return Ok(());
+        }
+        rest = &rest[chunk.len() + usize::from(mark == NEWLINE)..];
     }
-    Ok(())
 }
 
 /// An item decoded from a worker's pipe: a reply, or lines that the test printed.
@@ -187,18 +218,17 @@ impl Decoder {
             }
             let line = std::mem::take(&mut self.line);
             let frame = line.strip_prefix(self.token.as_bytes()).and_then(<[u8]>::split_first);
-            if let Some((mark @ (&LAST | &MORE), part)) = frame {
+            if let Some((mark @ (&LAST | &NEWLINE | &MORE), part)) = frame {
                 self.blank = false;
                 if !printed.is_empty() {
                     each(Decoded::Printed(std::mem::take(&mut printed)));
                 }
                 self.message.extend_from_slice(part);
-                if *mark == LAST {
-                    let message = std::mem::take(&mut self.message);
+                match *mark {
+                    NEWLINE => self.message.push(b'\n'),
                     // No other process knows the token: the message is the worker's own.
-                    each(Decoded::Reply(
-                        serde_json::from_slice(&message).expect("a worker of the same build sent this"),
-                    ));
+                    LAST => each(Decoded::Reply(decode(&std::mem::take(&mut self.message)))),
+                    _ => {}
                 }
                 continue;
             }
@@ -222,7 +252,7 @@ impl Decoder {
 
 #[cfg(test)]
 mod tests {
-    use grading::check::{Code, Finding};
+    use grading::check::{Code, CodeDefinition, Finding};
 
     use super::*;
     use crate::run::Run;
@@ -232,7 +262,8 @@ mod tests {
         let finding = Finding::quoting(Code::Panic, "line\nend \"\u{e9}\"".repeat(500));
         let mut run = Run::sample("reelection_2a", 0, Some(finding));
         (run.warnings, run.stats.hash) = (vec![Finding::new(Code::Thrift)], u64::MAX);
-        Report::from(run).with_job(())
+        run.remarks = vec!["\n\nthree lines".to_owned()];
+        Report { story: Some(story::Story::default()), ..run.into() }.with_job(())
     }
 
     /// Decodes `stream` in pieces of `size` bytes, and returns the reports and the printed lines in it.
@@ -267,6 +298,19 @@ mod tests {
             assert_eq!(runs.len(), 1);
             assert_eq!(format!("{:?}", runs[0]), format!("{:?}", result()));
         }
+    }
+
+    #[test]
+    fn requests_cross_without_loss() {
+        let run = Run::sample("reelection_2a", u64::from(b'\n'), Some(Finding::new(Code::Thrift)));
+        let trial = Trial { kept: Default::default(), time_limit: Duration::MAX, step_limit: 7 };
+        let task = Task::Trial { trial, checks_disks: true, wanted: run.failure_signature() };
+        let strictness = Strictness::OnlyRegistered(CodeDefinition::warning("late", "Counting", "it is late"));
+        let job = Job { strictness, ..run.job };
+        let requests = [task, Task::Seed].map(|task| WorkerRequest::new(job, Mode::Simulated, task));
+        let mut stream = &requests.each_ref().map(WorkerRequest::to_bytes).concat()[..];
+        let read = Vec::from_iter(std::iter::from_fn(|| WorkerRequest::read(&mut stream)));
+        assert_eq!(format!("{read:?}"), format!("{requests:?}"));
     }
 
     #[test]
