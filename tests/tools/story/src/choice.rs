@@ -4,7 +4,7 @@
 use grading::check::RuleId;
 
 use crate::events::{Event, GroupRecord};
-use crate::explain::Act;
+use crate::explain::{Act, ignored_calls};
 use crate::facts::Run;
 use crate::overview::{needed_faults, restarts};
 use crate::stall::{Clue, Rank};
@@ -71,7 +71,7 @@ pub(crate) fn choose<'a>(run: &'a Run<'a>, group: &GroupRecord<'_>, candidates: 
     story.rule = TimeAccount::rule_for(account.as_ref(), run.finding).and_then(RuleId::statement);
     let repetitions = clues.iter().flat_map(|clue| &clue.repetitions).map(|send| send.number).collect();
     let mark = mark.or_else(|| Some(Mark::named(MarkKind::Reported, run.finding.place.as_deref()?, "")));
-    let mark = mark.or_else(|| handed_over(run));
+    let mark = mark.or_else(|| handed_over(run)).or_else(|| ignored_calls::mark(run));
     let mark = mark.map(|mark| frames::refine_mark(run, with_event(run, &story.steps, mark)));
     story.steps.iter_mut().for_each(|step| frames::refine_step(run, step));
     Chosen { story, mark, account, repetitions }

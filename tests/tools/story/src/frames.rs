@@ -8,17 +8,23 @@
 
 use std::collections::BTreeSet;
 use std::mem::discriminant;
+use std::time::Duration;
 
+use grading::check::Code;
 use plumbing::place::Place;
 
-use crate::events::Action::{Lock, Publish, Take};
+use crate::events::Action::{Lock, Publish, Spawn, Take};
 use crate::events::What::{
-    Append, Applied, Call, Compact, Deliver, Flow, Kill, NoReply, Snapshot, Term, Timer, Truncate, Vote, Write,
+    Append, Applied, Call, Compact, Deliver, Flow, Kill, NoReply, Snapshot, Sync, Term, Timer, Truncate, Vote, Write,
 };
 use crate::events::descriptions::source_line;
 use crate::events::{Event, Key};
 use crate::facts::Run;
-use crate::{Dispatcher, Mark, MarkKind, Step, ViewField};
+use crate::{Dispatcher, Mark, MarkKind, Step, ViewField, grouped};
+
+/// This many spawns with one stack, in this time before the end of a run, are too many to be heartbeats.
+const FLOOD_SPAWNS_MIN: usize = 500;
+const FLOOD_WINDOW: Duration = Duration::from_secs(1);
 
 /// The most specific line in the stack of an effect.
 #[derive(Clone, Copy)]
@@ -34,15 +40,19 @@ pub(crate) fn refine_mark<'a>(run: &Run<'a>, mark: Mark) -> Mark {
 }
 
 fn refined<'a>(run: &Run<'a>, mark: &Mark) -> Option<Mark> {
-    let event = run.trace.event(mark.event?).filter(|_| mark.kind != MarkKind::Exit)?;
     let place = mark.place.as_deref()?;
+    let spawn = flooding_spawn(run, place);
+    let event = spawn.or(run.trace.event(mark.event?)).filter(|_| mark.kind != MarkKind::Exit)?;
     let has_own_label = !matches!(mark.kind, MarkKind::Reported | MarkKind::Section);
-    let (start, frame, lacks_stacks) = match effect_at(run, event, place) {
+    let (start, frame, lacks_stacks) = match spawn.or_else(|| effect_at(run, event, place)) {
         Some(effect) => (start_before(run, effect)?, frame_of(run, effect), effect.lacks_stack()),
         // labsim's own failures, such as a wait under a lock, are about the lock call itself.
         None if !has_own_label && run.finding.quoted.is_some() => return None,
         None => {
             let start = dispatch_at(run, event, place)?;
+            if let Some(mark) = early_promise(run, start) {
+                return Some(mark);
+            }
             let change = change_of_finding(run, start).filter(|_| !has_own_label).unwrap_or(event);
             let frame = frame_changing(run, start, change).or_else(|| deepest_frame(run, start));
             (start, frame, frame.is_none() && work_from(run, start).any(|effect| effect.lacks_stack()))
@@ -57,6 +67,30 @@ fn refined<'a>(run: &Run<'a>, mark: &Mark) -> Option<Mark> {
         label: if has_own_label { mark.label.clone() } else { occasion(run, start) },
         dispatcher: Some(Dispatcher { place: start.place()?.to_owned(), message, lacks_stacks }),
     })
+}
+
+/// If an event loop has spawned too many threads at `place`, returns a recent spawn with the stack of that flood.
+fn flooding_spawn<'a>(run: &Run<'a>, place: &str) -> Option<Event<'a>> {
+    let events = (run.finding.code == Code::MachineLimit).then_some(run.before)?;
+    let recent = events.iter().filter(|event| event.at + FLOOD_WINDOW >= run.end.at);
+    let spawns = recent.filter(|it| it.does(Spawn) && is_on_line(it.place(), place) && !it.stack().is_empty());
+    let alike = grouped(spawns.map(|spawn| (spawn.stack(), spawn))).into_values().max_by_key(Vec::len)?;
+    alike.last().copied().filter(|spawn| alike.len() >= FLOOD_SPAWNS_MIN && is_loop(run, spawn))
+}
+
+/// Marks the message that has broken a promise, if the work from `start` has sent it between a write and the next sync.
+fn early_promise<'a>(run: &Run<'a>, start: Event<'a>) -> Option<Mark> {
+    use Code::{EntryNotSaved, SnapshotNotSaved, TermNotSaved, VoteNotSaved};
+    let is_promise = matches!(run.finding.code, TermNotSaved | VoteNotSaved | EntryNotSaved | SnapshotNotSaved);
+    let promise = run.cited().rfind(|event| is_promise && event.sent().is_some() && event.node == start.node)?;
+    let save = run.trace.on_node_before(promise).find(is!(Write { .. } | Sync { .. }))?;
+    let send = if promise.thread == start.thread { promise } else { run.trace.spawn_of(promise.thread)? };
+    let mut work = work_from(run, start);
+    work.find(|event| event.number == save.number && matches!(event.what, Write { .. }))?;
+    let frame = frame_of(run, work.find(|event| event.number == send.number)?)?;
+    let label = format!("{} sends this before its last write is synced", run.trace.actor(start));
+    let dispatcher = Dispatcher { place: start.place()?.to_owned(), message: None, lacks_stacks: false };
+    Some(Mark { dispatcher: Some(dispatcher), ..Mark::at(frame.place, label, send.number) })
 }
 
 /// Gives `step` a more specific line if its own serves every input, or else none.

@@ -31,9 +31,14 @@ impl Outline {
         self.code.get(row).map_or("", |code| code.trim())
     }
 
+    /// Returns the rows of the function around `row`.
+    pub(crate) fn function(&self, row: usize) -> Option<RangeInclusive<usize>> {
+        self.functions.iter().rfind(|rows| rows.contains(&row)).cloned()
+    }
+
     /// Returns the row at which the function around `row` begins.
     pub(crate) fn function_start(&self, row: usize) -> Option<usize> {
-        self.functions.iter().rfind(|rows| rows.contains(&row)).map(|rows| *rows.start())
+        self.function(row).map(|rows| *rows.start())
     }
 
     /// Returns the row at which the innermost loop around `row` begins.

@@ -102,7 +102,7 @@ pub(crate) fn places_in(record: &Record) -> BTreeSet<&str> {
 }
 
 /// Returns true if a student who works on `part` has not written `file`.
-fn is_provided(file: &str, part: &str) -> bool {
+pub(super) fn is_provided(file: &str, part: &str) -> bool {
     if layout::is_given(file) {
         return true;
     }

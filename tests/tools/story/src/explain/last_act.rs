@@ -88,15 +88,18 @@ fn role_change<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Act> {
     }
 }
 
-/// Returns the first critical section in the call of `function` that begins in the event `call`. Another thread may
-/// serve that call.
+/// Describes how a server serves the call of `function` that begins in the event `call`.
 fn served<'a>(run: &'a Run<'a>, call: Event<'a>, function: &str) -> Option<Act> {
+    Act::new(run, section_serving(run, call)?, &format!("serves a call of `{function}`"))
+}
+
+/// Returns the first critical section in the call that begins in the event `call`. Another thread may serve that call.
+pub(super) fn section_serving<'a>(run: &'a Run<'a>, call: Event<'a>) -> Option<Event<'a>> {
     let is_over = |event: Event<'_>| matches!(event.what, Return { .. } | Kill | Call { .. }) || event.is_input();
-    let section = match run.trace.handover_of(call) {
-        Some(take) => run.section_after(take)?,
-        None => run.trace.in_thread_after(call).take_while(|event| !is_over(event)).find(is!(Flow(Lock)))?,
-    };
-    Act::new(run, section, &format!("serves a call of `{function}`"))
+    match run.trace.handover_of(call) {
+        Some(take) => run.section_after(take),
+        None => run.trace.in_thread_after(call).take_while(|event| !is_over(event)).find(is!(Flow(Lock))),
+    }
 }
 
 /// Returns the last change of term before a crash if no write follows it, and otherwise where the restart reads the disk.

@@ -8,11 +8,13 @@
 //! | `threads.rs` | Deadlocks, and threads that wait or run when they should not |
 //! | `timers.rs` | Election timers that expire too early or too late |
 //! | `last_act.rs` | The code that last acted for a server that has missed an expectation |
+//! | `ignored_calls.rs` | Calls of `start` and `snapshot` that have had no effect |
 //! | `timeouts.rs` | Client calls that did not return, and the fault that preceded a timeout |
 //! | `traffic.rs` | Messages that were sent too often, too late or never |
 //! | `waste.rs` | Logs that outgrow a limit, and other wasted resources |
 //! | `panics.rs`, `mistyped_calls.rs` | Panics, and calls that cannot succeed |
 
+pub(crate) mod ignored_calls;
 mod last_act;
 pub(crate) mod mistyped_calls;
 mod panics;

@@ -115,6 +115,27 @@ fn a_snapshot_call_without_effect_is_marked_in_the_function_that_serves_it() {
 
 #[test]
 #[ignore = "builds a scratch copy of the workspace"]
+fn a_graded_test_also_marks_a_call_without_effect() {
+    with_changes(&[["snapshot.rs", "self.storage.set_snapshot(EntryId { term, index }, data);", ""]], |lab| {
+        lab.marks("snapshot_basic_2d --seed 0", "snapshot.rs", "fn take_snapshot")
+            .has(&["serves `snapshot` for entry"]);
+    });
+    with_changes(&[["replication.rs", "self.storage.append(&[entry]);", ""]], |lab| {
+        lab.marks("basic_agree_2b --seed 0", "event_loop.rs", "Event::Start {").has(&["accepts a command"]);
+    });
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn a_panic_in_a_shared_helper_is_marked_at_its_call() {
+    with_changes(&[["state.rs", "entry(index).clone()", "entry(index + 1).clone()"]], |lab| {
+        lab.marks("basic_agree_2b --seed 0", "state.rs", "entry(index + 1)").has(&["panics at raft/src/log.rs:"]);
+        lab.list_failure("basic_agree_2b").has(&["> state.rs", "entry(index + 1)"]).has(&["log.rs", "self.entries["]);
+    });
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
 fn elections_without_a_wait_end_the_run() {
     with_changes(&[["election.rs", "self.role = Role::candidate();", ""]], |lab| {
         let report = lab.run("run initial_election_2a --seed 0").has(&["error[runaway-elections]"]);
@@ -134,6 +155,14 @@ fn heartbeats_without_a_wait_end_the_run() {
 
 #[test]
 #[ignore = "builds a scratch copy of the workspace"]
+fn too_many_threads_are_marked_outside_the_helper_that_spawns_them() {
+    with_changes(&[["replication.rs", "                continue;\n", ""]], |lab| {
+        lab.marks("reelection_2a --seed 0", "replication.rs", "self.network.append_entries").has(&["machine-limit"]);
+    });
+}
+
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
 fn a_heartbeat_that_keeps_the_timer_is_marked_instead_of_the_last_reset() {
     with_changes(&[["state.rs", "self.role = Role::follower();\n        true", "true"]], |lab| {
         lab.marks("initial_election_2a --seed 0 --strict", "replication.rs", "fn answer_append_entries");
@@ -142,9 +171,11 @@ fn a_heartbeat_that_keeps_the_timer_is_marked_instead_of_the_last_reset() {
 
 #[test]
 #[ignore = "builds a scratch copy of the workspace"]
-fn a_condition_is_not_said_to_make_an_unsaved_change() {
+fn a_reply_before_a_sync_is_marked_and_no_condition_is_said_to_make_the_change() {
     let answer = "let reply = self.answer_append_entries(&args);";
     with_changes(&[["event_loop.rs", &format!("{answer}\n                self.storage.sync();"), answer]], |lab| {
+        let report = lab.run("run persist2_2c --seed 0").has(&["--> raft/src/event_loop.rs"]);
+        report.has(&["sends this before its last write is synced"]);
         let listing = lab.list_failure("persist2_2c").has(&["responder.send(reply);"]);
         listing.lacks("no; but a restart would lose the change");
     });
