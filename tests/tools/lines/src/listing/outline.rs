@@ -35,12 +35,16 @@ impl<'l, 'r> Lister<'l, 'r> {
     /// Returns `None` if none of the student's code runs at the events in question.
     pub(crate) fn outline(&self) -> Option<Outline> {
         let (mut listed, others) = self.turns();
+        let cited = Vec::from_iter(listed.iter().chain(&others).map(|turn| turn.steps.turn()));
+        // The page calls these the reaction's values, but a listing may add a turn of another reaction.
+        let decisive = listed.first()?.steps.turn();
+        let reaction = Vec::from_iter(self.choice.reaction.iter().map(|moment| moment.turn).chain([decisive]));
+        listed.retain(|turn| reaction.contains(&turn.steps.turn()));
         let values = self.used(&listed).into_iter().filter(is_worth_a_row).take(VALUE_ROWS.1).filter_map(|read| {
             let subject = table::subject(&format!("`{}`", read.label), read.text, Length::Brief);
             Some((format!("{subject} {}:", read.provenance.predicate), read.provenance.target?))
         });
         let origins = Vec::from_iter(values);
-        let cited = Vec::from_iter(listed.iter().chain(&others).map(|turn| turn.steps.turn()));
         listed.truncate(1);
         let Examined { part, steps, .. } = listed.pop()?;
 
