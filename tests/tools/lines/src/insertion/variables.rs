@@ -230,7 +230,8 @@ pub(super) fn is_assignment(operator: &BinOp) -> bool {
         || matches!(operator, BitAndAssign(_) | BitOrAssign(_) | BitXorAssign(_) | ShlAssign(_) | ShrAssign(_))
 }
 
-/// Returns true if a function has parameters, and its `body` names none of them.
+/// Returns true if a function has parameters, and its `body` names none of them before it returns.
+/// A parameter whose name begins with an underscore does not count.
 pub(super) fn ignores_parameters(signature: &syn::Signature, body: &syn::Block) -> bool {
     #[derive(Default)]
     struct Words(Vec<String>);
@@ -250,6 +251,9 @@ pub(super) fn ignores_parameters(signature: &syn::Signature, body: &syn::Block) 
             syn::FnArg::Receiver(_) => parameters.0.push("self".to_owned()),
         }
     }
-    used.visit_block(body);
-    !signature.inputs.is_empty() && !parameters.0.iter().any(|name| used.0.contains(name))
+    let returns = |statement: &syn::Stmt| matches!(statement, syn::Stmt::Expr(syn::Expr::Return(_), _));
+    let reachable = body.stmts.split_inclusive(returns).next().unwrap_or_default();
+    reachable.iter().for_each(|statement| used.visit_stmt(statement));
+    parameters.0.retain(|name| !name.starts_with('_'));
+    !parameters.0.is_empty() && !parameters.0.iter().any(|name| used.0.contains(name))
 }

@@ -1,4 +1,4 @@
-//! States two facts about what did not happen in a run. Neither is a fault in itself.
+//! States facts about what did not happen in a run. None is a fault in itself.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -18,6 +18,7 @@ use crate::recorded::Recorded;
 
 /// The most changes that are named.
 const CHANGES_MAX: usize = 3;
+const STUBS_MAX: usize = 3;
 const CODE_CHARS_MAX: usize = 32;
 
 /// Returns the title and the rows for the first of the cited `turns` whose thread has missed a change. Only the server and
@@ -43,6 +44,20 @@ pub(super) fn missed_changes<'a, 'r: 'a>(
         let (name, at) = (&last.actor.thread, seconds(last.hits.iter().next_back()?.at));
         Some((format!("`{name}` runs no line after {at}, and never reads these changes"), entries))
     })
+}
+
+/// Lists the functions that have run and use none of their parameters, as unfinished ones do. No value leads to them.
+pub(super) fn stubs(recorded: &Recorded<'_>) -> Option<String> {
+    let files = recorded.sources.0.iter().zip(&recorded.recording.reached);
+    let probes = files.flat_map(|(source, hits)| source.probes.iter().zip(hits).map(move |probe| (source, probe)));
+    let stubs = probes
+        .filter(|(_, (probe, hits))| **hits > 0 && matches!(probe.kind, Kind::Function { ignores_inputs: true, .. }));
+    let rows = String::from_iter(stubs.take(STUBS_MAX).map(|(source, (Probe { line, .. }, _))| {
+        let row =
+            format!("  {}:{line}  {}", recorded.sources.short_name(source), source.line(*line).unwrap_or_default());
+        cut(&row, WIDTH) + "\n"
+    }));
+    (!rows.is_empty()).then(|| format!("These functions have run, and use none of their parameters:\n{rows}"))
 }
 
 /// Names the branches that never ran in the functions of the `listed` turns, beginning with the marked function.

@@ -132,6 +132,7 @@ impl Lister<'_, '_> {
         text.extend(omissions.map(|omissions| format!("({omissions})\n")));
 
         if matches!(recorded.request.question, Question::Failure(_)) {
+            text.extend(absences::stubs(recorded));
             text.extend(absences::unreached_branches(recorded, &listed).map(|fact| wrapped("", "  ", &fact)));
         }
         if is_verbose && !others.is_empty() {

@@ -28,3 +28,9 @@ fn each_branch_that_never_ran_is_named_once() {
         failure("unwoken", "while state.commit < 40").has(&["Never reached by traced code: `keep(\"applies\")` at"]);
     listing.lacks("and again").lacks("`changed.wait");
 }
+
+#[test]
+fn a_stub_is_named_if_it_has_run_in_any_turn() {
+    failure("helpers", "guard.term = 60").has(&["use none of their parameters", "fn save(", "fn restore("]);
+    failure("unwoken", "while state.commit < 40").lacks("fn save(");
+}

@@ -60,5 +60,5 @@ fn a_helper_that_has_chosen_the_arm_of_the_marked_line_is_not_folded() {
 
 #[test]
 fn a_helper_that_ignores_its_parameters_is_not_folded() {
-    SAMPLE.run("helpers").at("guard.term = 60").has(&["keep(guard.save())", "| Ok(())"]);
+    SAMPLE.run("helpers").at("guard.term = 60").has(&["keep(guard.save())", "| Ok(())"]).has(&["| return None;"]);
 }

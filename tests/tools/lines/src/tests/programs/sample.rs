@@ -337,6 +337,12 @@ impl State {
 
     fn compact(&mut self) {}
 
+    #[expect(unreachable_code)]
+    fn restore(&mut self) -> Option<u64> {
+        return None;
+        self.log.pop()
+    }
+
     fn lag(&self) -> u64 {
         self.log.len() as u64 - self.term
     }
@@ -354,6 +360,7 @@ fn with_helpers() {
     guard.log = vec![3; 60];
     guard.advance();
     guard.compact();
+    keep(guard.restore());
     match guard.lag() {
         0 => {}
         _ => {
