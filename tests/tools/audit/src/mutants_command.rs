@@ -241,6 +241,7 @@ fn measure_listings<'l>(
     let mut lengths = Vec::new();
     let mut found = 0;
     let mut found_if_verbose = 0;
+    let mut near = 0;
     let count = sample.len();
     let mut queue = VecDeque::from(sample);
     while let Some(drawn) = queue.pop_front() {
@@ -253,11 +254,12 @@ fn measure_listings<'l>(
                 "does not fail, and is replaced".to_owned()
             }
             Some(Listing { run, text: None, .. }) => format!("{run} has no listing"),
-            Some(Listing { run, text: Some(text), has_changed_line, has_it_if_verbose }) => {
+            Some(Listing { run, text: Some(text), has_changed_line, has_it_if_verbose, is_one_row_away }) => {
                 save_listing(root, &name, &text)?;
                 lengths.push(text.lines().count());
                 found += usize::from(has_changed_line);
                 found_if_verbose += usize::from(has_it_if_verbose);
+                near += usize::from(is_one_row_away);
                 let verb = if has_changed_line { "contain" } else { "lack" };
                 let but = if has_it_if_verbose && !has_changed_line { ", which --verbose shows" } else { "" };
                 format!("{run}: {} lines {verb} the change{but}", text.lines().count())
@@ -267,8 +269,8 @@ fn measure_listings<'l>(
     }
     let median = median(lengths);
     print(&format!(
-        "{found} of {count} listings contain the change, and {found_if_verbose} with --verbose; the median listing has \
-         {median} lines\n"
+        "{found} of {count} listings contain the change, {found_if_verbose} with --verbose, and {near} after at most one --at; \
+         the median listing has {median} lines\n"
     ));
     Ok(ExitCode::SUCCESS)
 }

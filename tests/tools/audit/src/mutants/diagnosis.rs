@@ -4,7 +4,7 @@ use std::path::Path;
 
 use plumbing::place::Place;
 
-use super::listing::{changed_place, lab_output, shows, table_row};
+use super::listing::{changed_place, lab_output, shows, shows_within_one_row, table_row};
 use crate::catalog::{Edit, in_same_function};
 use crate::habits::Program;
 
@@ -49,12 +49,9 @@ impl Diagnosis {
         let change = changed_place(solution, edit, workspace)?;
         let source = std::fs::read_to_string(tree.join(&change.0)).map_err(|error| error.to_string())?;
         let marked_line = marked_line(&report, &change.0);
-        let mut is_one_row_away = shows(&listing, &change);
-        for (number, _) in listing.lines().filter_map(table_row) {
-            is_one_row_away = is_one_row_away || shows(&ask(&format!("--at {number}"))?, &change);
-        }
+        let at = |number| ask(&format!("--at {number}"));
         Ok(Self {
-            is_one_row_away,
+            is_one_row_away: shows_within_one_row(&listing, std::slice::from_ref(&change), at)?,
             length: listing.lines().count(),
             values: values_in(&ask("--lines --verbose")?),
             run: run.to_owned(),

@@ -37,6 +37,8 @@ pub struct Listing {
     pub has_changed_line: bool,
     /// The same for the listing with `--verbose`.
     pub has_it_if_verbose: bool,
+    /// True if the listing has such a line, or the listing that `--at` prints for one of its rows does.
+    pub is_one_row_away: bool,
 }
 
 impl<'l> Drawn<'l> {
@@ -77,7 +79,9 @@ impl<'l> Drawn<'l> {
         let (verbose, _) = lab_output(lab, &format!("why {run} --lines --verbose"), tree, workspace)?;
         let changes = self.mutant.edits.iter().map(|edit| changed_place(&self.list.solution, edit, workspace));
         let changes = changes.collect::<Result<Vec<_>, _>>()?;
+        let at = |number| Ok(lab_output(lab, &format!("why {run} --at {number}"), tree, workspace)?.0);
         Ok(Some(Listing {
+            is_one_row_away: shows_within_one_row(&text, &changes, at)?,
             run: run.to_owned(),
             has_changed_line: changes.iter().any(|change| shows(&text, change)),
             has_it_if_verbose: changes.iter().any(|change| shows(&verbose, change)),
@@ -112,6 +116,22 @@ pub(super) fn changed_place(solution: &Program, edit: &Edit, workspace: &Path) -
 /// Returns true if `listing` has one of the changed lines.
 pub(super) fn shows(listing: &str, (file, lines): &Change) -> bool {
     listing.lines().filter_map(place_of).any(|(name, line)| Path::new(file).ends_with(name) && lines.contains(&line))
+}
+
+/// Returns true if `listing` shows one of the `changes`, or if the listing that `at` returns for one of its rows does.
+pub(super) fn shows_within_one_row(
+    listing: &str,
+    changes: &[Change],
+    at: impl Fn(u64) -> Result<String, String>,
+) -> Result<bool, String> {
+    let followed = listing.lines().filter_map(table_row).map(|(number, _)| at(number));
+    for listing in [Ok(listing.to_owned())].into_iter().chain(followed) {
+        let listing = listing?;
+        if changes.iter().any(|change| shows(&listing, change)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Returns the file and the line of a row in a listing.
