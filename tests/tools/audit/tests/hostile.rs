@@ -321,6 +321,16 @@ fn the_runs_after_a_death_are_made_by_another_process() {
     }
 }
 
+/// After the first hang, the pool needs other runs than those that it has sent ahead.
+#[test]
+fn a_hang_in_a_batch_of_runs_fails_only_its_own_seed() {
+    for jobs in [1, 2] {
+        let lines = run(&cli(), &format!("seldom_loops --seeds 170 --jobs {jobs} --json")).json();
+        let failed = lines[..170].iter().filter(|line| line["verdict"] != "pass");
+        assert_eq!(Vec::from_iter(failed.map(|line| &line["seed"])), ["30", "80", "130"]);
+    }
+}
+
 #[test]
 fn one_worker_makes_one_of_two_runs_at_a_time() {
     run(&cli().with("HOSTILE_SINGLE", "running"), "single_dice --seeds 27 --jobs 1 --check-determinism").exits(0);

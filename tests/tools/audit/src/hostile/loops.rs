@@ -15,7 +15,7 @@ use tests::suites::Part;
 
 use super::Needs::CpuLimit;
 use super::UnderCargo::Ends;
-use super::{Program, bad, run};
+use super::{Program, bad, good, run};
 
 pub(super) const PART: Part = Part { name: "loops", title: "programs that never end" };
 
@@ -31,6 +31,7 @@ pub(super) const PROGRAMS: &[Program] = &[
     bad(PART, "saving_loops", saves_its_log, Limit, "keeper", SLOW).needs(CpuLimit),
     bad(PART, "encoding_loops", encodes_without_saving, Limit, "keeper", SLOW).needs(CpuLimit),
     bad(PART, "computing_loops", computes_before_saving, Limit, "keeper", SLOW).needs(CpuLimit),
+    good(PART, "seldom_loops", seldom),
 ];
 
 /// The text with which the failure message must begin when a run exceeds its CPU limit of one second.
@@ -42,6 +43,13 @@ fn yields(_: &Lab) {
             thread::yield_now();
         }
     });
+}
+
+/// Loops with seeds 30, 80 and so on, each of which follows many quick runs.
+fn seldom(lab: &Lab) {
+    if labsim::seed().is_some_and(|seed| seed % 50 == 30) {
+        yields(lab);
+    }
 }
 
 fn locks(_: &Lab) {

@@ -235,7 +235,7 @@ impl Jobs {
 
     /// Iterates over the jobs in order.
     pub fn iter(&self) -> impl Iterator<Item = Job> {
-        (0..).map_while(|index| self.get(index))
+        (0..self.len()).map_while(|index| self.get(index))
     }
 }
 

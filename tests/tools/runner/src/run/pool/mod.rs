@@ -1,13 +1,14 @@
 //! Runs tests in a pool of worker processes, so that a run that crashes, hangs or prints endlessly cannot affect other
 //! runs.
 //!
-//! Each worker is another instance of this program. It receives one request at a time and notifies the pool when it
+//! Each worker is another instance of this program. It performs one request at a time and notifies the pool when it
 //! starts the run. If the worker dies after that point, the run is considered the cause. A worker that exceeds its
 //! [`Limits`] is killed, and its run fails.
 //!
 //! The calling thread distributes the requests and delivers the results in request order. Each worker process is
 //! monitored by a dedicated thread. Sweeps, shrinking and reruns all go through [`Pool::execute`].
 
+mod batch;
 mod exit_status;
 mod fail_fast;
 mod limits;
@@ -24,19 +25,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
+use self::batch::Streak;
 pub use self::fail_fast::FailFast;
 pub use self::limits::Limits;
 pub(crate) use self::process::AS_WORKER;
 pub use self::process::VERB;
 use self::protocol::Task;
 use self::worker_slot::{Launcher, WorkerKind, WorkerSlot};
-use super::determinism;
 use super::hang::Hangs;
 use super::interrupt::interrupted;
 use super::job::{Job, Jobs, Mode};
 use super::record_budget::RecordSize;
 use super::result::Report;
 use super::saved::Saved;
+use super::{determinism, submission};
 
 /// How many results may be buffered, to keep their order, while an earlier run is still in progress.
 const AHEAD_MAX: usize = 10_000;
@@ -89,11 +91,11 @@ enum WorkerEvent {
     /// Text that a run has printed. It is sent only if output is shown live, and the pool then writes it to standard
     /// error.
     Printed(Vec<u8>),
-    /// The worker has finished the assignment with this number.
-    Finished { worker: usize, number: usize, report: Box<Report> },
-    /// A worker cannot start its child process, for the reason in the string. It returns its job for another worker to
+    /// The worker has finished the assignment with this number, and continues with the `next` job of its batch.
+    Finished { worker: usize, number: usize, report: Box<Report>, next: Option<Job> },
+    /// A worker cannot start its child process, for the reason in the string. It returns its jobs for another worker to
     /// run, and takes no more.
-    Lost(Box<Assignment>, String),
+    Lost(Vec<Assignment>, String),
 }
 
 impl Pool {
@@ -137,6 +139,13 @@ impl Pool {
 
     pub(super) fn is_in_process(&self) -> bool {
         matches!(self.launcher.kind, WorkerKind::InProcess(_))
+    }
+
+    /// True if nothing depends on when a run starts or ends, so that a worker may run ahead of the pool.
+    fn allows_batches(&self) -> bool {
+        let Launcher { setting, rehearses, .. } = &self.launcher;
+        let is_observed = setting.shows_output || *rehearses || submission::is_graded();
+        setting.mode == Mode::Simulated && !self.is_in_process() && !is_observed
     }
 
     pub(super) fn width(&self) -> usize {
@@ -265,6 +274,7 @@ impl Pool {
         // An in-process run may damage this process, so wait until `each` has seen its result before starting another.
         let ahead_max = if self.is_in_process() { self.width() } else { AHEAD_MAX };
         let mut queue = Queue::new(requests, ahead_max);
+        let (mut streak, allows_batches, width) = (Streak::default(), self.allows_batches(), self.width());
         let (launcher, events, is_cancelled) = (&self.launcher, &self.events, &AtomicBool::new(false));
         events.try_iter().for_each(drop); // Discard events left over from an earlier call.
         std::thread::scope(|scope| {
@@ -277,14 +287,13 @@ impl Pool {
                     idle.pop_front();
                     if worker == threads.len() {
                         let slot = unstarted.next().expect("each worker has a slot");
-                        let (sender, assignments) = mpsc::channel();
-                        threads.push((
-                            sender,
-                            scope.spawn(move || slot.serve(worker, launcher, assignments, is_cancelled)),
-                        ));
+                        let (sender, batches) = mpsc::channel();
+                        threads
+                            .push((sender, scope.spawn(move || slot.serve(worker, launcher, batches, is_cancelled))));
                     }
                     begins(worker, assignment.job);
-                    let _ = threads[worker].0.send(assignment);
+                    let size = streak.batch_size(assignment.job, queue.unassigned() / width);
+                    let _ = threads[worker].0.send(queue.batch_from(assignment, size));
                 }
                 if let Some(report) = queue.pop_result(fail_fast, launcher.setting.mode) {
                     if each(report).is_break() {
@@ -301,12 +310,18 @@ impl Pool {
                         self.has_shown_output = true;
                         let _ = std::io::stderr().write_all(&text);
                     }
-                    Ok(WorkerEvent::Finished { worker, number, report }) => {
+                    Ok(WorkerEvent::Finished { worker, number, report, next }) => {
+                        if allows_batches {
+                            streak.learn(&report.run);
+                        }
                         queue.finished.insert(number, *report);
-                        idle.push_back(worker);
+                        match next {
+                            Some(job) => begins(worker, job),
+                            None => idle.push_back(worker),
+                        }
                     }
-                    Ok(WorkerEvent::Lost(assignment, reason)) => {
-                        queue.returned.push(*assignment);
+                    Ok(WorkerEvent::Lost(assignments, reason)) => {
+                        queue.returned.extend(assignments);
                         lost += 1;
                         if lost == launcher.setting.workers.max(1) {
                             return Err(reason);
@@ -353,14 +368,38 @@ impl<I: Iterator<Item = (Job, Task)>> Queue<I> {
     /// Returns the next assignment for a worker, skipping the tests that `fail_fast` has given up on.
     fn next(&mut self, fail_fast: &FailFast) -> Option<Assignment> {
         while self.returned.is_empty() && self.pending.len() < self.ahead_max {
-            let (job, task) = self.requests.next()?;
-            let number = self.delivered + self.pending.len();
-            self.pending.push_back(job);
-            if !fail_fast.has_given_up(job) {
-                return Some(Assignment { number, job, task });
+            let request = self.requests.next()?;
+            let assignment = self.assign(request);
+            if !fail_fast.has_given_up(assignment.job) {
+                return Some(assignment);
             }
         }
         self.returned.pop()
+    }
+
+    /// Returns up to `size` assignments: `first`, and the requests that follow it and run other seeds of its test.
+    fn batch_from(&mut self, first: Assignment, size: usize) -> Vec<Assignment> {
+        let test = first.job.case.test.name;
+        let is_alike =
+            |(job, task): &(Job, Task)| job.case.test.name == test && matches!(task, Task::Seed | Task::Graded);
+        let mut batch = vec![first];
+        while batch.len() < size
+            && let Some(request) = self.requests.next_if(is_alike)
+        {
+            batch.push(self.assign(request));
+        }
+        batch
+    }
+
+    fn assign(&mut self, (job, task): (Job, Task)) -> Assignment {
+        let number = self.delivered + self.pending.len();
+        self.pending.push_back(job);
+        Assignment { number, job, task }
+    }
+
+    /// Returns the number of requests that have not been taken, or 0 if it is unknown.
+    fn unassigned(&self) -> usize {
+        self.requests.size_hint().1.unwrap_or(0)
     }
 
     /// Returns the result of the oldest pending job, if it is ready. It also passes the result to `fail_fast`, which

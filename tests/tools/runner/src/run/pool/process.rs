@@ -4,10 +4,12 @@
 //! the data to [`PipeEvent`]s. The same thread enforces the output limit, so excessive output never accumulates in a
 //! queue.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::io::{PipeReader, Read, Write};
 use std::path::Path;
 use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
@@ -18,7 +20,7 @@ use super::exit_status::{self, KillReason};
 use super::protocol::{Decoded, Decoder, Task, WorkerReply, WorkerRequest, draw_token};
 use super::stopwatch::{Stopwatch, TimeLeft};
 use super::worker_slot::{Launcher, WorkerKind};
-use super::{POLL_INTERVAL, Setting, WorkerEvent, limits};
+use super::{POLL_INTERVAL, Setting, WorkerEvent, batch, limits};
 use crate::run::{Job, Mode, Outcome, Output, ProcessState, Report, Run, own_test};
 
 /// The hidden subcommand of `lab` that turns the process into a worker.
@@ -64,6 +66,10 @@ pub(super) struct Process {
     setting: Setting,
     child: Child,
     requests: ChildStdin,
+    /// The requests that the process has received ahead, after the one whose result is awaited.
+    ahead: VecDeque<Vec<u8>>,
+    /// The number of requests whose results are still to be read from the pipe.
+    unanswered: Arc<AtomicUsize>,
     events: Receiver<PipeEvent>,
     began: Option<Instant>,
     runs_before: u64,
@@ -110,12 +116,16 @@ impl Process {
         let (sender, events) = mpsc::channel();
         let (bytes_max, shown) =
             (setting.limits.output_kib << 10, setting.shows_output.then(|| launcher.events.clone()));
-        std::thread::spawn(move || read_pipe(pipe, Decoder::new(token), bytes_max, &sender, shown));
+        let unanswered = Arc::new(AtomicUsize::new(0));
+        let count = Arc::clone(&unanswered);
+        std::thread::spawn(move || read_pipe(pipe, Decoder::new(token), bytes_max, &count, &sender, shown));
         Ok(Self {
             setting,
             load: Load::of(child.id()),
             child,
             requests,
+            ahead: VecDeque::new(),
+            unanswered,
             events,
             began: None,
             runs_before: 0,
@@ -129,23 +139,44 @@ impl Process {
         })
     }
 
+    /// True if the process has been sent requests ahead, and the first of them is not this one.
+    pub(super) fn is_busy_with_other(&self, job: Job, task: &Task) -> bool {
+        self.ahead.front().is_some_and(|next| *next != self.request_for(job, task))
+    }
+
+    fn request_for(&self, job: Job, task: &Task) -> Vec<u8> {
+        WorkerRequest::new(job, self.setting.mode, task.clone()).to_bytes()
+    }
+
+    /// Requests `task` for `job`, and then for each of the `later` jobs.
+    fn request(&mut self, job: Job, task: &Task, later: &[Job]) {
+        let mut bytes = self.request_for(job, task);
+        self.ahead = later.iter().map(|job| self.request_for(*job, task)).collect();
+        self.ahead.iter().for_each(|request| bytes.extend_from_slice(request));
+        self.unanswered.store(1 + later.len(), Ordering::Relaxed);
+        let _ = self.requests.write_all(&bytes); // If the process is dead, its pipe will show it.
+    }
+
     /// Sends a job to this worker process and waits for the result. The process is returned too if it can run another
     /// job. The error is empty if the run was cancelled, and otherwise says how the process died before it began the
     /// run.
+    ///
+    /// The `later` jobs are sent ahead with the same task, so that the calls for them only have to wait.
     pub(super) fn run(
         mut self,
         job: Job,
         task: &Task,
+        later: &[Job],
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<(Report, Option<Self>), String> {
-        // A request may exceed the pipe's capacity, so send it only once the worker is ready to read.
-        let mut request = Some(WorkerRequest::new(job, self.setting.mode, task.clone()).to_bytes());
+        let mut is_sent = self.ahead.pop_front().is_some();
         (self.checked, self.stopwatch) = (Instant::now(), Stopwatch::default());
         let mut is_ready = self.runs_before > 0;
         let mut fatal = None;
         let (mut report, output, is_fit) = loop {
-            if let Some(request) = request.take_if(|_| is_ready) {
-                let _ = self.requests.write_all(&request); // If the process is dead, its pipe will show it.
+            // A request may exceed the pipe's capacity, so send it only once the worker is ready to read.
+            if is_ready && !std::mem::replace(&mut is_sent, true) {
+                self.request(job, task, later);
             }
             let (status, output) = match self.receive(is_cancelled) {
                 Received::Cancelled => return Err(String::new()),
@@ -302,6 +333,7 @@ fn read_pipe(
     mut pipe: PipeReader,
     mut decoder: Decoder,
     bytes_max: u64,
+    unanswered: &AtomicUsize,
     events: &Sender<PipeEvent>,
     shown: Option<Sender<WorkerEvent>>,
 ) {
@@ -318,10 +350,17 @@ fn read_pipe(
             Ok(0) | Err(_) => break,
             Ok(count) => count,
         };
+        let mut pause = Duration::ZERO;
         decoder.feed(&bytes[..count], |decoded| match decoded {
             // The run's output belongs to its final reply.
             Decoded::Reply(reply @ WorkerReply::Fatal(_)) => send(PipeEvent::Reply(reply, Output::default())),
-            Decoded::Reply(reply) => send(PipeEvent::Reply(reply, std::mem::take(&mut output))),
+            Decoded::Reply(reply) => {
+                if let WorkerReply::Done { report, .. } = &reply {
+                    let queued = unanswered.fetch_sub(1, Ordering::Relaxed).saturating_sub(1);
+                    pause = batch::reading_pause(&report.run, queued);
+                }
+                send(PipeEvent::Reply(reply, std::mem::take(&mut output)));
+            }
             Decoded::Printed(lines) => {
                 let before = output.bytes;
                 lines.iter().for_each(|line| output.add(line));
@@ -332,6 +371,7 @@ fn read_pipe(
                 }
             }
         });
+        std::thread::sleep(pause);
     }
     if let Some(half_line) = decoder.rest() {
         output.add(&half_line);

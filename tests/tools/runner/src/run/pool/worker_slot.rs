@@ -45,34 +45,46 @@ pub(super) struct Launcher {
 pub(super) struct WorkerSlot(Option<Process>);
 
 impl WorkerSlot {
-    /// Executes assignments until their channel is closed. `worker` is the index of this slot.
+    /// Executes batches of assignments until their channel is closed. `worker` is the index of this slot.
     pub(super) fn serve(
         &mut self,
         worker: usize,
         launcher: &Launcher,
-        assignments: Receiver<Assignment>,
+        batches: Receiver<Vec<Assignment>>,
         cancel: &AtomicBool,
     ) {
         let is_cancelled = || cancel.load(Ordering::Relaxed) || interrupted().is_some();
-        for assignment in assignments {
-            let event = match self.carry_out(launcher, assignment.job, &assignment.task, &is_cancelled) {
-                Ok(report) => WorkerEvent::Finished { worker, number: assignment.number, report: Box::new(report) },
-                Err(_) if is_cancelled() => continue,
-                Err(reason) => WorkerEvent::Lost(Box::new(assignment), reason),
-            };
-            let _ = launcher.events.send(event);
+        for mut batch in batches {
+            let jobs = Vec::from_iter(batch.iter().map(|assignment| assignment.job));
+            for (index, Assignment { number, job, task }) in batch.iter().enumerate() {
+                let later = &jobs[index + 1..];
+                match self.carry_out(launcher, *job, task, later, &is_cancelled) {
+                    Ok(report) => {
+                        let (report, next) = (Box::new(report), later.first().copied());
+                        let _ = launcher.events.send(WorkerEvent::Finished { worker, number: *number, report, next });
+                    }
+                    Err(reason) => {
+                        self.0 = None; // Otherwise, it would perform the rest of the batch without any limit.
+                        if !is_cancelled() {
+                            let _ = launcher.events.send(WorkerEvent::Lost(batch.split_off(index), reason));
+                        }
+                        break;
+                    }
+                }
+            }
         }
     }
 
-    /// Executes an assignment's run, followed by its continuation if it needs one.
+    /// Executes an assignment's run, followed by its continuation if it needs one. `later` is the rest of its batch.
     fn carry_out(
         &mut self,
         launcher: &Launcher,
         job: Job,
         task: &Task,
+        later: &[Job],
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Report, String> {
-        let mut attempt = |task: &Task| once::until_known(|| self.attempt(launcher, job, task, is_cancelled));
+        let mut attempt = |task: &Task| once::until_known(|| self.attempt(launcher, job, task, later, is_cancelled));
         let mut report = match (&launcher.hangs, task) {
             (Some(hangs), Task::Seed | Task::Graded) => hangs.run(job, attempt)?,
             _ => attempt(task)?,
@@ -101,9 +113,9 @@ impl WorkerSlot {
             let mut silent = launcher.clone();
             silent.setting.shows_output = false;
             let mut slot = Self::default();
-            once::until_known(|| slot.attempt(&silent, job, &Task::Seed, is_cancelled))?
+            once::until_known(|| slot.attempt(&silent, job, &Task::Seed, &[], is_cancelled))?
         } else {
-            once::until_known(|| self.attempt(launcher, job, &Task::Seed, is_cancelled))?
+            once::until_known(|| self.attempt(launcher, job, &Task::Seed, &[], is_cancelled))?
         };
         Continuation::attach(failing, continued.run);
         Ok(())
@@ -116,6 +128,7 @@ impl WorkerSlot {
         launcher: &Launcher,
         job: Job,
         task: &Task,
+        later: &[Job],
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Report, String> {
         if let WorkerKind::InProcess(execute) = launcher.kind {
@@ -123,9 +136,11 @@ impl WorkerSlot {
         }
         let (mut false_starts, mut ending) = (0, String::new());
         while false_starts < FALSE_STARTS_MAX && !is_cancelled() {
+            // The process cannot skip the runs that it was sent ahead.
+            self.0.take_if(|process| process.is_busy_with_other(job, task));
             let is_new = self.0.is_none();
             let process = self.0.take().map_or_else(|| Process::spawn(launcher).map_err(|error| error.to_string()), Ok);
-            match process.and_then(|process| process.run(job, task, is_cancelled)) {
+            match process.and_then(|process| process.run(job, task, later, is_cancelled)) {
                 Ok((report, process)) => {
                     self.0 = process;
                     let is_first = |process: &mut Process| process.rehearsed.insert(job.case.to_string());

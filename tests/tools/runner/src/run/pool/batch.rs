@@ -1,0 +1,99 @@
+//! Decides how many runs a worker receives at once, and how often the pool reads their results.
+//!
+//! A short run takes about two milliseconds. If the pool's threads woke up after each one, they would take a tenth of the
+//! command's CPU time. So a worker receives a *batch* of such runs, which it performs one after
+//! another. It still reports the start and the end of each, so a run that dies or hangs is identified as usual.
+
+use std::time::Duration;
+
+use crate::run::{Job, Run};
+
+/// The expected duration of the largest batch.
+const BATCH_TIME: Duration = Duration::from_millis(200);
+/// The maximum number of runs in a batch. The replies to half of them fit in a pipe.
+const BATCH_RUNS_MAX: usize = 48;
+
+/// The latest results of a sweep, for as long as they are silent passes of one test.
+#[derive(Default)]
+pub(super) struct Streak {
+    test: &'static str,
+    runs: u32,
+    wall: Duration,
+}
+
+impl Streak {
+    pub(super) fn learn(&mut self, run: &Run) {
+        let test = run.job.case.test.name;
+        if test != self.test || !is_silent_pass(run) {
+            *self = Self { test, ..Self::default() };
+        }
+        if is_silent_pass(run) {
+            self.runs = self.runs.saturating_add(1);
+            self.wall += run.stats.wall;
+        }
+    }
+
+    /// Returns the size of a batch that starts with `job`. `share` is the number of unassigned jobs for each worker.
+    ///
+    /// A failure may take long, and delays the rest of its batch. A batch is no longer than the streak, so it rarely
+    /// contains several. Batches shrink toward the end of a sweep, so that all workers finish together.
+    pub(super) fn batch_size(&self, job: Job, share: usize) -> usize {
+        if job.case.test.name != self.test || self.runs == 0 {
+            return 1;
+        }
+        let in_time = BATCH_TIME.div_duration_f64(self.wall / self.runs) as usize;
+        in_time.min(self.runs as usize).min(share / 2).clamp(1, BATCH_RUNS_MAX)
+    }
+}
+
+/// Returns how long the pool may leave a worker's pipe unread, if `run` has just ended and `queued` more are requested.
+pub(super) fn reading_pause(run: &Run<()>, queued: usize) -> Duration {
+    (run.stats.wall * (queued / 2) as u32).min(BATCH_TIME / 4)
+}
+
+fn is_silent_pass(run: &Run) -> bool {
+    run.failure().is_none() && run.has_ended_cleanly() && run.output.is_empty()
+}
+
+#[cfg(test)]
+mod tests {
+    use grading::check::{Code, Finding};
+
+    use super::*;
+    use crate::run::Report;
+
+    const TEST: &str = "reelection_2a";
+
+    fn run(test: &str, wall_ms: u64, finding: Option<Finding>) -> Run {
+        let mut run = Report::sample(test, 0, finding).run;
+        run.stats.wall = Duration::from_millis(wall_ms);
+        run
+    }
+
+    fn streak_of(runs: usize, wall_ms: u64) -> Streak {
+        let mut streak = Streak::default();
+        (0..runs).for_each(|_| streak.learn(&run(TEST, wall_ms, None)));
+        streak
+    }
+
+    #[test]
+    fn a_batch_is_limited_by_the_streak_the_time_and_the_remaining_jobs() {
+        let size = |runs, wall_ms, share| streak_of(runs, wall_ms).batch_size(run(TEST, 0, None).job, share);
+        assert_eq!(size(100, 0, 1000), BATCH_RUNS_MAX);
+        assert_eq!([size(0, 1, 1000), size(5, 1, 1000)], [1, 5]);
+        assert_eq!([size(100, 60, 1000), size(100, 500, 1000)], [3, 1]);
+        assert_eq!([size(100, 1, 8), size(100, 1, 0)], [4, 1]);
+    }
+
+    #[test]
+    fn a_failure_a_print_or_another_test_ends_a_streak() {
+        let mut printing = run(TEST, 1, None);
+        printing.output.add(b"hello");
+        let failing = run(TEST, 1, Some(Finding::quoting(Code::Panic, "boom")));
+        for last in [printing, failing, run("initial_election_2a", 1, None)] {
+            let mut streak = streak_of(20, 1);
+            streak.learn(&last);
+            assert_eq!(streak.batch_size(run(TEST, 0, None).job, 1000), 1);
+        }
+    }
+}
