@@ -21,7 +21,7 @@ use super::job::{Job, Mode};
 use super::print_check::PrintCheck;
 use super::record_budget::RecordSize;
 use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
-use super::statement::{Change, Probe, Statement, helpers};
+use super::statement::{Change, Probe, Statement, panic_caller};
 use super::transcript::Transcript;
 use super::{determinism, endless_loop, flood, hang, logger, machine_delay, printed_lines, variable};
 
@@ -135,7 +135,7 @@ fn explain(run: &Run, record: &mut Record) -> (Option<Story>, Option<Mark>, Opti
     };
     let (story, mut mark, account) = Story::for_report(record, run.stats.servers, finding);
     if let Some(mark) = &mut mark {
-        helpers::mark_caller(mark, run);
+        panic_caller::mark_caller(mark, run);
     }
     (Some(story), mark, account)
 }

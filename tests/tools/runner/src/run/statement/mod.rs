@@ -8,12 +8,12 @@
 //! 3. A third run is recorded again, and its report and page mark the statement.
 //!
 //! In an event loop, `story` has already moved the mark from the lock call into a handler, or else `arms.rs` does.
-//! `helpers.rs` moves the mark of a panic.
+//! `panic_caller.rs` moves the mark of a panic.
 //!
 //! If any step finds nothing, the report marks the lock call. The finding's own location is never changed.
 
 mod arms;
-pub(super) mod helpers;
+pub(super) mod panic_caller;
 mod source;
 
 use std::any::Any;
