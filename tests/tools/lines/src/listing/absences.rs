@@ -50,14 +50,15 @@ pub(super) fn missed_changes<'a, 'r: 'a>(
 pub(super) fn stubs(recorded: &Recorded<'_>) -> Option<String> {
     let files = recorded.sources.0.iter().zip(&recorded.recording.reached);
     let probes = files.flat_map(|(source, hits)| source.probes.iter().zip(hits).map(move |probe| (source, probe)));
-    let stubs = probes
+    let mut stubs = probes
         .filter(|(_, (probe, hits))| **hits > 0 && matches!(probe.kind, Kind::Function { ignores_inputs: true, .. }));
-    let rows = String::from_iter(stubs.take(STUBS_MAX).map(|(source, (Probe { line, .. }, _))| {
+    let rows = String::from_iter(stubs.by_ref().take(STUBS_MAX).map(|(source, (Probe { line, .. }, _))| {
         let row =
             format!("  {}:{line}  {}", recorded.sources.short_name(source), source.line(*line).unwrap_or_default());
         cut(&row, WIDTH) + "\n"
     }));
-    (!rows.is_empty()).then(|| format!("These functions have run, and use none of their parameters:\n{rows}"))
+    let rest = Some(stubs.count()).filter(|count| *count > 0).map_or_default(|count| format!("  and {count} more\n"));
+    (!rows.is_empty()).then(|| format!("These functions have run, and use none of their parameters:\n{rows}{rest}"))
 }
 
 /// Names the branches that never ran in the functions of the `listed` turns, beginning with the marked function.
