@@ -23,7 +23,7 @@ const aStallIsMarked = async (page) => {
 };
 
 const theNeighbourIsMarked = async (page) => {
-  assert.match(await text(page, "#neighbour"), /^The run passes without: S1 crashes/);
+  assert.match(await text(page, "#neighbour"), /^The run passes without this: S1 crashes/);
   await page.locator("#neighbour").click();
   assert.equal(await count(page, "#picture path.parting"), 1);
   assert.match(await text(page, "#again"), /^cargo lab replay planted.run/);
