@@ -60,12 +60,11 @@ mod tests {
     use grading::check::{Code, Finding};
 
     use super::*;
-    use crate::run::Report;
 
     const TEST: &str = "reelection_2a";
 
     fn run(test: &str, wall_ms: u64, finding: Option<Finding>) -> Run {
-        let mut run = Report::sample(test, 0, finding).run;
+        let mut run = Run::sample(test, 0, finding);
         run.stats.wall = Duration::from_millis(wall_ms);
         run
     }
