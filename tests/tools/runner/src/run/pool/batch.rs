@@ -10,10 +10,11 @@ use crate::run::{Job, Run};
 
 /// The expected duration of the largest batch.
 const BATCH_TIME: Duration = Duration::from_millis(200);
-/// The maximum number of runs in a batch. The replies to half of them fit in a pipe.
-const BATCH_RUNS_MAX: usize = 48;
+/// The maximum number of runs in a batch. The replies to half of them fit in a pipe, which is smaller on Windows.
+const BATCH_RUNS_MAX: usize = if cfg!(windows) { 24 } else { 48 };
 
-/// The latest results of a sweep, for as long as they are silent passes of one test.
+/// The latest results of a sweep, for as long as they are silent passes of one test. They must be added in the order of
+/// their jobs, because a pass is reported long before an earlier hang.
 #[derive(Default)]
 pub(super) struct Streak {
     test: &'static str,
@@ -33,16 +34,16 @@ impl Streak {
         }
     }
 
-    /// Returns the size of a batch that starts with `job`. `share` is the number of unassigned jobs for each worker.
+    /// Returns the size of a batch that starts with `job`, in a pool that has `width` workers and `unassigned` more jobs.
     ///
-    /// A failure may take long, and delays the rest of its batch. A batch is no longer than the streak, so it rarely
-    /// contains several. Batches shrink toward the end of a sweep, so that all workers finish together.
-    pub(super) fn batch_size(&self, job: Job, share: usize) -> usize {
+    /// A failure may take long, and delays the rest of its batch. So all workers' batches together are no longer than the
+    /// streak, and rarely contain several. Batches shrink toward the end of a sweep, so that all workers finish together.
+    pub(super) fn batch_size(&self, job: Job, width: usize, unassigned: usize) -> usize {
         if job.case.test.name != self.test || self.runs == 0 {
             return 1;
         }
         let in_time = BATCH_TIME.div_duration_f64(self.wall / self.runs) as usize;
-        in_time.min(self.runs as usize).min(share / 2).clamp(1, BATCH_RUNS_MAX)
+        in_time.min((self.runs as usize).min(unassigned / 2) / width).clamp(1, BATCH_RUNS_MAX)
     }
 }
 
@@ -77,11 +78,11 @@ mod tests {
 
     #[test]
     fn a_batch_is_limited_by_the_streak_the_time_and_the_remaining_jobs() {
-        let size = |runs, wall_ms, share| streak_of(runs, wall_ms).batch_size(run(TEST, 0, None).job, share);
+        let size = |runs, wall_ms, left| streak_of(runs, wall_ms).batch_size(run(TEST, 0, None).job, 2, left);
         assert_eq!(size(100, 0, 1000), BATCH_RUNS_MAX);
-        assert_eq!([size(0, 1, 1000), size(5, 1, 1000)], [1, 5]);
+        assert_eq!([size(0, 1, 1000), size(10, 1, 1000)], [1, 5]);
         assert_eq!([size(100, 60, 1000), size(100, 500, 1000)], [3, 1]);
-        assert_eq!([size(100, 1, 8), size(100, 1, 0)], [4, 1]);
+        assert_eq!([size(100, 1, 16), size(100, 1, 0)], [4, 1]);
     }
 
     #[test]
@@ -92,7 +93,7 @@ mod tests {
         for last in [printing, failing, run("initial_election_2a", 1, None)] {
             let mut streak = streak_of(20, 1);
             streak.learn(&last);
-            assert_eq!(streak.batch_size(run(TEST, 0, None).job, 1000), 1);
+            assert_eq!(streak.batch_size(run(TEST, 0, None).job, 1, 1000), 1);
         }
     }
 }

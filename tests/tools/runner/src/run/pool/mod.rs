@@ -292,10 +292,13 @@ impl Pool {
                             .push((sender, scope.spawn(move || slot.serve(worker, launcher, batches, is_cancelled))));
                     }
                     begins(worker, assignment.job);
-                    let size = streak.batch_size(assignment.job, queue.unassigned() / width);
+                    let size = streak.batch_size(assignment.job, width, queue.unassigned());
                     let _ = threads[worker].0.send(queue.batch_from(assignment, size));
                 }
                 if let Some(report) = queue.pop_result(fail_fast, launcher.setting.mode) {
+                    if allows_batches {
+                        streak.learn(&report.run);
+                    }
                     if each(report).is_break() {
                         break;
                     }
@@ -311,9 +314,6 @@ impl Pool {
                         let _ = std::io::stderr().write_all(&text);
                     }
                     Ok(WorkerEvent::Finished { worker, number, report, next }) => {
-                        if allows_batches {
-                            streak.learn(&report.run);
-                        }
                         queue.finished.insert(number, *report);
                         match next {
                             Some(job) => begins(worker, job),
