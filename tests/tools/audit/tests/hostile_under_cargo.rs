@@ -81,6 +81,7 @@ programs! {
     saving_loops
     encoding_loops
     computing_loops
+    seldom_loops
     sleep_outside
     spawn_outside
     mutex_outside
