@@ -240,7 +240,9 @@ const theCitedTurnsAreOnThePage = async (page) => {
 /** @type {Use} */
 const theMarkHasItsWordsAndNoValueFromAnotherTime = async (page) => {
   assert.match(await text(page, "#source .now.marked .label"), /^the applied index changes here/);
-  assert.match(await text(page, "#source .now + .line .notes"), /^message = Command/, "an earlier iteration has had a snapshot");
+  // The next line may be in another block. The marked line's number is the next line's index.
+  const next = `#source .line >> nth=${await text(page, "#source .now .number")} >> .notes`;
+  assert.match(await text(page, next), /^message = Command/, "an earlier iteration has had a snapshot");
   assert.doesNotMatch(await text(page, "#values"), /Command/, "the loop around this line has not yet ended");
 };
 
