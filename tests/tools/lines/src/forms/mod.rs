@@ -1,12 +1,12 @@
 //! Describes how each expression of a file gets its value, as far as its syntax shows. `origins` follows these forms
 //! backward through the hits of a run.
 //!
-//! A variable that is declared `mut` has no form where it is used. Only such a variable, or the result of a call, can lend
-//! its value for a change. A chain of forms therefore never passes a value that has changed since.
+//! A value can change only in a variable that is declared `mut`, or through a mutable reference. Such a variable has no form
+//! where it is used, and each expression that creates such a reference is known as a *loan*.
 
 mod parser;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -23,6 +23,7 @@ pub(crate) struct Forms {
     variables: Vec<Arc<Variable>>,
     /// The last byte of each `return`, `break`, `continue` and `?`.
     exits: BTreeSet<usize>,
+    loans: HashSet<Code>,
 }
 
 #[derive(Clone)]
@@ -58,7 +59,15 @@ pub(crate) struct Variable {
     pub(crate) source: Binding,
     /// The members that lead from the source to the variable in its pattern, outermost first.
     pub(crate) path: Vec<Member>,
-    is_mutable: bool,
+    access: Access,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Access {
+    Fixed,
+    Mutable,
+    /// The variable is `&mut self`, which a caller lends without saying so.
+    Lent,
 }
 
 /// What a pattern takes apart.
@@ -87,6 +96,11 @@ pub(crate) fn encloses(outer: &Code, inner: &Code) -> bool {
 }
 
 impl Call {
+    /// Returns true if the first argument is written before the name. An operation of `select!` has the other form.
+    pub(crate) fn is_method(&self) -> bool {
+        self.arguments.first().is_some_and(|receiver| receiver.start == self.code.start)
+    }
+
     /// Returns true if this may be a call of the function or closure that begins with `entry`.
     pub(crate) fn may_enter(&self, entry: &Probe) -> bool {
         match &entry.kind {
@@ -103,6 +117,10 @@ impl Forms {
 
     pub(crate) fn calls_in(&self, code: &Code) -> impl Iterator<Item = &Call> + Clone {
         self.calls.iter().map(|call| &**call).filter(move |call| encloses(code, &call.code))
+    }
+
+    pub(crate) fn is_loan(&self, code: &Code) -> bool {
+        self.loans.contains(code)
     }
 
     /// Returns true if `code` may leave the block that it is in.

@@ -37,7 +37,7 @@ impl<'r> Site<'r> {
         // A handler is usually a closure that only calls a method.
         let is_closure = matches!(site.callable().kind, Kind::Closure { .. });
         let Some(Form::Call(call)) = site.form().filter(|_| is_closure) else { return Some(site) };
-        site.callees(call).first().and_then(|entry| site.result_of(*entry)).or(Some(site))
+        site.traced_result(call).or(Some(site))
     }
 
     pub(super) fn at(&self, code: &Code) -> Self {
@@ -197,6 +197,21 @@ impl<'r> Site<'r> {
         self.entries().filter(|entry| call.may_enter(self.steps.probe(*entry))).collect()
     }
 
+    /// Returns the expression that `call` has returned, if it is known to have entered traced code once.
+    pub(super) fn traced_result(&self, call: &Call) -> Option<Self> {
+        let [entry] = self.callees(call)[..] else { return None };
+        self.steps.call_behind(entry).filter(|only| only.code == call.code).and_then(|_| self.result_of(entry))
+    }
+
+    /// Returns true if the expression copies a value, instead of passing on a reference to it.
+    pub(super) fn is_copy(&self) -> bool {
+        match self.form() {
+            Some(Form::Call(call)) => matches!(&*call.name, "clone" | "cloned" | "copied" | "to_vec"),
+            Some(Form::Part(..)) => true,
+            _ => self.file().text[self.code.clone()].starts_with('*'),
+        }
+    }
+
     pub(super) fn calls_of_closure(&self, closure: &Code) -> Vec<usize> {
         let is_own =
             |entry: &usize| self.defines(self.steps.probe(*entry)) && self.steps.probe(*entry).code == *closure;
@@ -219,6 +234,25 @@ impl<'r> Site<'r> {
         let mut sources = sources.filter(|source| is_meant(source.carrier));
         // One load may read several files of the same save.
         sources.next().filter(|first| sources.all(|other| other.moment == first.moment)).cloned()
+    }
+
+    /// Returns the source of what `call` has received. It may have failed, so nothing else in its statement may receive:
+    /// no traced callee, and no other call with one of these `names`. The operations of a `select!` exclude one another.
+    pub(super) fn receipt(
+        &self,
+        recorded: &Recorded<'r>,
+        (call, names): (&Call, &[&str]),
+        is_meant: fn(Carrier) -> bool,
+    ) -> Option<Source> {
+        let is_rival = |other: &Call| {
+            other.code != call.code && names.contains(&&*other.name) && (call.is_method() || other.is_method())
+        };
+        let receives = |entry: usize| {
+            let end = self.steps.return_of(entry).unwrap_or(self.end);
+            Self { end, ..self.clone() }.arrival(recorded, entry, is_meant).is_some()
+        };
+        let is_alone = !self.steps.calls_of(self.statement()?).any(is_rival) && !self.entries().any(receives);
+        self.arrival(recorded, self.start_of_statement()?, is_meant).filter(|_| is_alone)
     }
 
     /// Returns the only call in this statement that has one of these `names`.

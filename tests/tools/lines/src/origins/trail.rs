@@ -12,7 +12,7 @@ use plumbing::listing_request::{Carrier, Source, Turn};
 use super::reads::Execution;
 use super::site::Site;
 use super::steps::{Spot, Steps};
-use crate::forms::{Binding, Call, Form, Member, Variable};
+use crate::forms::{Binding, Call, Form, Member, Variable, encloses};
 use crate::recorded::Recorded;
 
 /// The most expressions through which a value is followed.
@@ -34,6 +34,9 @@ const VISITING: [&str; 12] = [
     "all", "and_then", "any", "filter", "filter_map", "find", "for_each", "is_none_or", "is_some_and", "map", "map_or",
     "position",
 ];
+/// The calls that receive a message from a channel, and those that receive a reply.
+const RECEIVING: [&str; 4] = ["recv", "recv_deadline", "recv_timeout", "try_recv"];
+const CALLING: [&str; 2] = ["call", "call_timeout"];
 
 /// Where a trail ends.
 pub(super) enum End<'r> {
@@ -79,10 +82,15 @@ impl<'t, 'r> Trails<'t, 'r> {
             None => self.step(&start),
         };
         let mut best: Option<(usize, Site<'r>, Carrier)> = None;
+        let (mut copy, mut is_lent) = (None, false);
         while let Some(site) = next {
+            is_lent |= site.forms().is_loan(&site.code);
             match self.carrier {
+                // The value may have changed between the loan and its copy.
+                Some(_) if is_lent => return copy.or(best).map(|(_, site, by)| End::Sent(site.execution(), by)),
                 Some(carrier) if best.as_ref().is_none_or(|(length, ..)| self.path.len() <= *length) => {
                     best = Some((self.path.len(), site.clone(), carrier));
+                    copy = if site.is_copy() { best.clone() } else { copy };
                 }
                 None if let Some(read) = site.written_read() => {
                     return (!self.path.is_empty()).then_some(End::Within(site.steps, read));
@@ -125,26 +133,23 @@ impl<'t, 'r> Trails<'t, 'r> {
                 Some(site.at(field.or(rest.as_ref())?))
             }
             Form::Branches(results) => site.chosen(results),
-            Form::Call(call) => match site.callees(call)[..] {
-                [] => self.untraced_result(site, call),
-                [entry] if !is_chosen_here => site.result_of(entry),
-                _ => None,
-            },
-            Form::Part(..) | Form::Callable(_) => None,
+            Form::Call(call) if site.callees(call).is_empty() => self.untraced_result(site, call),
+            Form::Call(call) if !is_chosen_here => site.traced_result(call),
+            Form::Part(..) | Form::Call(_) | Form::Callable(_) => None,
         }
     }
 
     fn untraced_result(&mut self, site: &Site<'r>, call: &Call) -> Option<Site<'r>> {
         let argument = |position: usize| Some(site.at(call.arguments.get(position)?));
-        let start = site.start_of_statement()?;
         let recorded = self.recorded;
-        let arrival = |is_meant| site.arrival(recorded, start, is_meant);
         match (&*call.name, self.path.last()) {
-            ("recv" | "recv_deadline" | "recv_timeout" | "try_recv", _) => {
-                self.cross(&arrival(|it| it == Carrier::Channel)?)
+            (name, _) if RECEIVING.contains(&name) => {
+                self.cross(&site.receipt(recorded, (call, &RECEIVING), |it| it == Carrier::Channel)?)
             }
-            ("call" | "call_timeout", _) => self.cross(&arrival(|it| matches!(it, Carrier::Reply(_)))?),
-            ("load", _) => self.cross(&arrival(|it| it == Carrier::Disk)?),
+            (name, _) if CALLING.contains(&name) => {
+                self.cross(&site.receipt(recorded, (call, &CALLING), |it| matches!(it, Carrier::Reply(_)))?)
+            }
+            ("load", _) => self.cross(&site.arrival(recorded, site.start_of_statement()?, |it| it == Carrier::Disk)?),
             // The student's own functions and closures are traced, so this variable holds a constructor.
             ("", Some(Member::Field(position))) => argument(position.parse().ok()?).inspect(|_| _ = self.path.pop()),
             ("map", Some(&Member::Element(Some(position)))) => {
@@ -208,7 +213,8 @@ impl<'t, 'r> Trails<'t, 'r> {
     fn definition(&mut self, site: &Site<'r>) -> Option<Site<'r>> {
         let closure = site.callable();
         let mut place = match site.caller() {
-            Some(caller) if caller.defines(closure) => return Some(caller),
+            // A closure from another statement may have captured an earlier value of the caller's variable.
+            Some(caller) if caller.defines(closure) && encloses(&caller.code, &closure.code) => return Some(caller),
             Some(caller) => caller.at(site.steps.call_behind(site.steps.entry_of(site.call)?)?.callee.as_ref()?),
             None => self.spawning(site)?.last_argument_of(&["spawn", "call_then"])?,
         };

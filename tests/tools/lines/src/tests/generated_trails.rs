@@ -14,11 +14,16 @@ use crate::origins::steps::Steps;
 use crate::recorded::settle;
 use crate::replay::Replay;
 
-const FUNCTIONS: usize = 150;
+const FUNCTIONS: usize = 200;
 const PRELUDE: &str = "\
 use std::collections::BTreeMap;
 use labsim::{channel::unbounded, select, thread};
-#[derive(Debug)] struct Pair { x: u8, y: u8 }
+#[derive(Clone, Debug)] struct Pair { x: u8, y: u8 }
+impl Pair {
+    fn last() -> Self { Self { x: 1 + 1, y: 1 + 1 } }
+    fn flipped(&mut self) -> Self { std::mem::swap(&mut self.x, &mut self.y); self.clone() }
+}
+fn flipped(pair: &mut Pair) -> Pair { std::mem::swap(&mut pair.x, &mut pair.y); pair.clone() }
 #[derive(Debug)] enum Event { Both(u8, u8), Nested { pair: Pair } }
 fn keep(_: u8) {}
 fn wrap<T>(make: fn(u8, u8) -> T, x: u8, y: u8) -> T { make(x, y) }
@@ -29,7 +34,7 @@ fn through<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
 }
 ";
 /// Statements that set `a` to `X` and `b` to `Y`, each with true if a value must be followed through it.
-const HOPS: [(&str, bool); 14] = [
+const HOPS: [(&str, bool); 22] = [
     ("let (tx, rx) = unbounded(); tx.send((X, Y)).unwrap(); let (a, b) = rx.recv().unwrap();", true),
     (
         "let (tx, rx) = unbounded(); tx.send(X).unwrap(); tx.send(Y).unwrap(); let a = rx.recv().unwrap(); let b = rx.recv().unwrap();",
@@ -67,6 +72,25 @@ const HOPS: [(&str, bool); 14] = [
       let a = rx.recv().unwrap(); let b = rx.recv().unwrap();",
         false,
     ),
+    // A closure runs after its variable has been bound again.
+    (
+        "let (tx, rx) = unbounded(); tx.send(X).unwrap(); tx.send(Y).unwrap(); let mut jobs = Vec::<Box<dyn Fn()>>::new();\n\
+         for _ in 0..2 { let value = rx.recv().unwrap(); let tx = tx.clone(); jobs.push(Box::new(move || tx.send(value).unwrap())); }\n\
+         for job in jobs { job(); } let a = rx.recv().unwrap(); let b = rx.recv().unwrap();",
+        false,
+    ),
+    // A value changes through a reference, although no variable is declared `mut`.
+    ("let pair = &mut Pair { x: Y, y: X }; pair.x = X; pair.y = Y; let Pair { x: a, y: b } = pair.clone();", false),
+    ("let Pair { x: a, y: b } = flipped(&mut Pair { x: Y, y: X });", false),
+    ("let Pair { x: a, y: b } = Pair { x: Y, y: X }.flipped();", false),
+    ("let Pair { x: a, y: b } = Some(Pair { x: Y, y: X }).as_mut().unwrap().flipped();", false),
+    ("let (pair, _) = &mut (Pair { x: Y, y: X }, 0); let Pair { x: a, y: b } = flipped(pair);", false),
+    ("let pair = &Pair { x: X, y: Y }; let Pair { x: a, y: b } = pair.clone();", true),
+    // A traced method and an untraced one have the same name.
+    (
+        "let (_, Some(Pair { x: a, y: b })) = (Pair::last(), [Pair { x: X, y: Y }].last().cloned()) else { return };",
+        false,
+    ),
 ];
 
 /// What is true of one value.
@@ -82,12 +106,11 @@ struct Value {
 fn generate() -> (Vec<String>, BTreeSet<usize>, BTreeMap<usize, Value>) {
     let mut random = ChaCha8Rng::seed_from_u64(1);
     let mut lines = Vec::from_iter(PRELUDE.lines().map(str::to_owned));
-    let (mut sources, mut reads) = (BTreeSet::new(), BTreeMap::new());
+    let mut reads = BTreeMap::new();
     for function in 0..FUNCTIONS {
         lines.push(format!("fn f{function}() {{"));
         let mut values = ["a", "b"].map(|name| {
             lines.push(format!("let {name} = 1 + 1_u8;"));
-            sources.insert(lines.len());
             Value { source: lines.len(), is_traceable: true }
         });
         // The last hop is a channel, so that both values come from elsewhere.
@@ -106,6 +129,7 @@ fn generate() -> (Vec<String>, BTreeSet<usize>, BTreeMap<usize, Value>) {
     }
     let calls = (0..FUNCTIONS).map(|function| format!("thread::spawn(\"f\", f{function}).join().unwrap(); "));
     lines.push(format!("pub fn run(_: &str) {{ {}}}", String::from_iter(calls)));
+    let sources = (1..).zip(&lines).filter(|(_, line)| line.contains("1 + 1")).map(|(number, _)| number).collect();
     (lines, sources, reads)
 }
 
@@ -131,10 +155,13 @@ fn a_value_is_followed_to_its_own_source_and_never_to_an_equal_one() {
         found
     });
     let found = found.unwrap();
-    for (line, value) in reads {
+    let faults = reads.into_iter().filter_map(|(line, value)| {
         let target = found[&line].expect("each value has traveled");
         let context = lines[value.source - 1..line].join("\n");
         let is_right = target == value.source || !value.is_traceable && !sources.contains(&target);
-        assert!(is_right, "line {line} is linked to line {target}, and not to the first of these:\n{context}");
-    }
+        (!is_right)
+            .then(|| format!("line {line} is linked to line {target}, and not to the first of these:\n{context}\n"))
+    });
+    let faults = String::from_iter(faults);
+    assert!(faults.is_empty(), "{faults}");
 }

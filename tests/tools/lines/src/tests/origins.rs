@@ -92,6 +92,14 @@ fn a_value_is_followed_through_the_arms_of_select() {
 }
 
 #[test]
+fn a_failed_receive_does_not_get_the_message_of_another_in_its_statement() {
+    let listing = SAMPLE.run("empty").at("(beside, after, taken)");
+    listing.row("beside = None", "let (beside, _)");
+    listing.row("after = None", "let (after, _)");
+    listing.row("taken = Some(22)", "filling.send(");
+}
+
+#[test]
 fn a_captured_value_is_followed_in_the_first_turn_of_its_thread() {
     SAMPLE.run("captured").at("good + 21").row("good = 9", "let good =");
 }

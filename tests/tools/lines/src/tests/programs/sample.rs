@@ -22,6 +22,7 @@ pub fn run(name: &str) {
         "captured" => captured,
         "counters" => counters,
         "selected" => selected,
+        "empty" => empty_channel,
         "untraced" => untraced,
         "wait" => across_wait,
         "message" => message,
@@ -241,6 +242,20 @@ fn selected() {
     labsim::select! {
         recv(receiver) -> taken => keep(taken.unwrap() + 20),
     }
+}
+
+fn empty_channel() {
+    let ((filling, full), (_unused, empty)) = (unbounded(), unbounded::<u8>());
+    in_thread("producer", move || [1, 2, 3].into_iter().for_each(|_| filling.send(22_u8).unwrap()));
+    let (beside, _) = (empty.try_recv().ok(), full.try_recv().ok());
+    let (after, _) = (empty.try_recv().ok(), take_one(&full));
+    let taken = full.recv_timeout(MILLISECOND * double(1) as u32).ok();
+    thread::sleep(MILLISECOND);
+    keep((beside, after, taken));
+}
+
+fn take_one(channel: &Receiver<u8>) -> Option<u8> {
+    channel.try_recv().ok()
 }
 
 fn restart() {
