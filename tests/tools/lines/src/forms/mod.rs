@@ -2,7 +2,7 @@
 //! backward through the hits of a run.
 //!
 //! A value can change only in a variable that is declared `mut`, or through a mutable reference. Such a variable has no form
-//! where it is used, and each expression that creates such a reference is known as a *loan*.
+//! where it is used, and each expression that is known to be such a reference is a *loan*.
 
 mod parser;
 
@@ -24,6 +24,8 @@ pub(crate) struct Forms {
     /// The last byte of each `return`, `break`, `continue` and `?`.
     exits: BTreeSet<usize>,
     loans: HashSet<Code>,
+    /// The declarations of `&mut self`, and of the variables through which a value is changed.
+    lent: HashSet<Code>,
 }
 
 #[derive(Clone)]
@@ -59,15 +61,7 @@ pub(crate) struct Variable {
     pub(crate) source: Binding,
     /// The members that lead from the source to the variable in its pattern, outermost first.
     pub(crate) path: Vec<Member>,
-    access: Access,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Access {
-    Fixed,
-    Mutable,
-    /// The variable is `&mut self`, which a caller lends without saying so.
-    Lent,
+    is_mutable: bool,
 }
 
 /// What a pattern takes apart.
@@ -120,7 +114,9 @@ impl Forms {
     }
 
     pub(crate) fn is_loan(&self, code: &Code) -> bool {
-        self.loans.contains(code)
+        let is_lent =
+            matches!(self.get(code), Some(Form::Variable(variable)) if self.lent.contains(&variable.declaration));
+        is_lent || self.loans.contains(code)
     }
 
     /// Returns true if `code` may leave the block that it is in.

@@ -8,8 +8,8 @@ use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{Block, Expr, FnArg, Pat, ReceiverKind, Signature, Stmt, Token, UnOp};
 
-use super::{Access, Binding, Call, Code, Form, Forms, Member, Variable, encloses};
-use crate::insertion::{SelectArm, name_of, select_arms};
+use super::{Binding, Call, Code, Form, Forms, Member, Variable, encloses};
+use crate::insertion::{SelectArm, is_assignment, is_changing, name_of, select_arms};
 
 /// The variants that only wrap a value. They are ignored in both patterns and expressions.
 const WRAPPERS: [&str; 2] = ["Some", "Ok"];
@@ -44,24 +44,31 @@ fn last_name(path: &syn::Path) -> String {
     path.segments.last().map(|segment| segment.ident.to_string()).unwrap_or_default()
 }
 
-fn access_of(mutability: Option<&Token![mut]>) -> Access {
-    if mutability.is_some() { Access::Mutable } else { Access::Fixed }
-}
-
 fn numbered<'e>(values: impl IntoIterator<Item = &'e Expr>) -> Form {
     let fields = values.into_iter().enumerate().map(|(position, value)| (position.to_string(), code(value)));
     Form::Built { fields: fields.collect(), rest: None }
 }
 
-/// Returns true if `expression` gives a mutable reference to a value that it has not received as one.
-fn is_loan(expression: &Expr, form: Option<&Form>) -> bool {
-    match (expression, form) {
-        (Expr::Reference(reference), _) => reference.mutability.is_some(),
-        (_, Some(Form::Variable(variable))) => variable.access == Access::Lent,
-        (_, Some(Form::Call(call))) => {
-            call.name.ends_with("_mut") || LENDING.iter().any(|start| call.name.starts_with(start))
+/// Returns true if `expression` creates a mutable reference.
+fn is_loan(expression: &Expr) -> bool {
+    match expression {
+        Expr::Reference(reference) => reference.mutability.is_some(),
+        Expr::MethodCall(call) => {
+            let name = call.method.to_string();
+            name.ends_with("_mut") || LENDING.iter().any(|start| name.starts_with(start))
         }
         _ => false,
+    }
+}
+
+/// Returns the place that `expression` changes or lends.
+fn target_of(expression: &Expr) -> Option<&Expr> {
+    match expression {
+        Expr::Assign(assignment) => Some(&assignment.left),
+        Expr::Binary(binary) if is_assignment(&binary.op) => Some(&binary.left),
+        Expr::MethodCall(call) if is_changing(call) || is_loan(expression) => Some(&call.receiver),
+        Expr::Reference(reference) if is_loan(expression) => Some(&reference.expr),
+        _ => None,
     }
 }
 
@@ -102,7 +109,8 @@ impl Visit<'_> for Parser {
 
     fn visit_expr(&mut self, expression: &Expr) {
         let form = self.with_scopes(expression).or_else(|| self.form_of(expression));
-        self.forms.loans.extend(is_loan(expression, form.as_ref()).then(|| code(expression)));
+        self.forms.loans.extend(is_loan(expression).then(|| code(expression)));
+        self.forms.lent.extend(target_of(expression).and_then(|target| self.root_of(&code(target))));
         self.forms.by_code.extend(form.map(|form| (code(expression), form)));
     }
 }
@@ -121,11 +129,9 @@ impl Parser {
             match input {
                 FnArg::Typed(typed) => self.bind(&typed.pat, &source, &[]),
                 FnArg::Receiver(receiver) => {
-                    let access = match receiver.kind {
-                        ReceiverKind::Reference(_, _, Some(_)) => Access::Lent,
-                        _ => access_of(receiver.mutability.as_ref()),
-                    };
-                    self.declare(("self".to_owned(), code(receiver)), access, &source, &[]);
+                    let is_lent = matches!(receiver.kind, ReceiverKind::Reference(_, _, Some(_)));
+                    self.forms.lent.extend(is_lent.then(|| code(receiver)));
+                    self.declare(("self".to_owned(), code(receiver)), receiver.mutability.is_some(), &source, &[]);
                 }
             }
         }
@@ -199,7 +205,7 @@ impl Parser {
             self.forms.exits.insert(code(expression).end - 1);
         }
         Some(match expression {
-            Expr::Path(path) => Form::Variable(self.resolve(&path.path).filter(|it| it.access != Access::Mutable)?),
+            Expr::Path(path) => Form::Variable(self.resolve(&path.path).filter(|variable| !variable.is_mutable)?),
             Expr::Paren(syn::ExprParen { expr, .. })
             | Expr::Reference(syn::ExprReference { expr, .. })
             | Expr::Try(syn::ExprTry { expr, .. })
@@ -277,6 +283,15 @@ impl Parser {
         if let Some(Stmt::Expr(last, None)) = block.stmts.last() { self.results_of(last) } else { Vec::new() }
     }
 
+    /// Returns the declaration of the variable that `place` is in.
+    fn root_of(&self, place: &Code) -> Option<Code> {
+        match self.forms.get(place)? {
+            Form::Variable(variable) => Some(variable.declaration.clone()),
+            Form::Same(inner) | Form::Part(inner, _) => self.root_of(inner),
+            _ => None,
+        }
+    }
+
     fn resolve(&self, path: &syn::Path) -> Option<Arc<Variable>> {
         self.scope.iter().rfind(|variable| path.is_ident(&variable.name)).cloned()
     }
@@ -286,12 +301,7 @@ impl Parser {
         let inner = |member: Member| [path, &[member]].concat();
         match pattern {
             Pat::Ident(name) => {
-                self.declare(
-                    (name.ident.to_string(), code(&name.ident)),
-                    access_of(name.mutability.as_ref()),
-                    source,
-                    path,
-                );
+                self.declare((name.ident.to_string(), code(&name.ident)), name.mutability.is_some(), source, path);
                 name.subpat.iter().for_each(|(_, pattern)| self.bind(pattern, source, path));
             }
             Pat::Guard(guarded) => {
@@ -326,13 +336,12 @@ impl Parser {
         }
     }
 
-    fn declare(&mut self, (name, declaration): (String, Code), access: Access, source: &Binding, path: &[Member]) {
+    fn declare(&mut self, (name, declaration): (String, Code), is_mutable: bool, source: &Binding, path: &[Member]) {
         // A name in upper case is a constant or a variant.
         if !name.starts_with(char::is_uppercase) {
             // Without a value, the source is the whole `let`, and the variable is assigned later.
-            let is_assigned_later = matches!(source, Binding::Value(code) if encloses(code, &declaration));
-            let access = if is_assigned_later { Access::Mutable } else { access };
-            let variable = Variable { name, declaration, source: source.clone(), path: path.to_vec(), access };
+            let is_mutable = is_mutable || matches!(source, Binding::Value(code) if encloses(code, &declaration));
+            let variable = Variable { name, declaration, source: source.clone(), path: path.to_vec(), is_mutable };
             self.scope.push(Arc::new(variable));
             self.forms.variables.extend(self.scope.last().cloned());
         }

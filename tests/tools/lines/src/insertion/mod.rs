@@ -39,6 +39,8 @@ pub(crate) use self::macros::{SelectArm, select_arms};
 pub(crate) use self::places::name_of;
 use self::places::{Reading, Variable};
 use self::tokens::Tokens;
+pub(crate) use self::variables::is_assignment;
+pub(crate) use self::writes::is_changing;
 use crate::forms::Forms;
 use crate::probe::{Index, Kind, Probe, Role};
 

@@ -224,7 +224,7 @@ pub(super) fn is_comparison(operator: &BinOp) -> bool {
 }
 
 /// Returns true for `+=` and its relatives.
-pub(super) fn is_assignment(operator: &BinOp) -> bool {
+pub(crate) fn is_assignment(operator: &BinOp) -> bool {
     use BinOp::*;
     matches!(operator, AddAssign(_) | SubAssign(_) | MulAssign(_) | DivAssign(_) | RemAssign(_))
         || matches!(operator, BitAndAssign(_) | BitOrAssign(_) | BitXorAssign(_) | ShlAssign(_) | ShrAssign(_))

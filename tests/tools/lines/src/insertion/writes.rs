@@ -266,7 +266,7 @@ fn ends_its_loans(expression: &Expr) -> bool {
     }
 }
 
-pub(super) fn is_changing(call: &syn::ExprMethodCall) -> bool {
+pub(crate) fn is_changing(call: &syn::ExprMethodCall) -> bool {
     let name = call.method.to_string();
     // With other arguments, these two are methods of iterators and strings.
     let is_exchange = matches!((&*name, call.args.len()), ("take", 0) | ("take_if" | "replace", 1));

@@ -203,7 +203,7 @@ impl Decision {
 
     /// The endless loop is the outermost one that still repeats at the end of the turn.
     fn of_endless_loop(steps: &Steps<'_>) -> Self {
-        let is_iteration = |hit: &usize| matches!(steps.probe(*hit).kind, Kind::Iteration { .. });
+        let is_iteration = |hit: &usize| steps.is_iteration(*hit);
         let mut loops = BTreeMap::<_, usize>::new();
         for hit in (steps.hits.len() / 2..steps.hits.len()).filter(is_iteration) {
             *loops.entry((steps.call_of(hit), steps.hits[hit].probe)).or_default() += 1;

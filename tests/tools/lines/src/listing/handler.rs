@@ -8,7 +8,6 @@ use plumbing::listing_request::Choice;
 use super::decisive::Candidate;
 use super::tree::changes_state;
 use crate::origins::steps::Steps;
-use crate::probe::Kind;
 use crate::source::file_number;
 
 /// The call that does the marked work.
@@ -58,7 +57,7 @@ pub(super) fn skipping_conditions(steps: &Steps<'_>, choice: &Choice, own_work: 
     let call = extent(steps, (0..steps.hits.len()).rfind(is_entry)?);
 
     let is_own = |hit: &usize| steps.call_of(*hit) == steps.call_of(call.start);
-    let is_iteration = |hit: &usize| matches!(steps.probe(*hit).kind, Kind::Iteration { .. });
+    let is_iteration = |hit: &usize| steps.is_iteration(*hit);
     let mut bounds = Vec::from_iter(call.clone().filter(is_own).filter(is_iteration));
     bounds.extend(bounds.is_empty().then_some(call.start));
     bounds.push(call.end);

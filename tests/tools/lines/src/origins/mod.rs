@@ -3,6 +3,7 @@
 //! | File | Purpose |
 //! |---|---|
 //! | `steps.rs` | Arranges a turn's hits into calls and statements |
+//! | `calls.rs` | Finds the calls in the source that may follow a hit |
 //! | `links.rs` | Finds what one value depends on directly, and follows those links through a turn |
 //! | `site.rs` | Finds the execution of an expression |
 //! | `trail.rs` | Follows a value through calls, messages, channels and spawns, to the line that has computed it |
@@ -10,6 +11,7 @@
 //! | `elements.rs` | Says which element of a collection a write is about |
 //! | `used.rs` | Collects the values that some lines take from elsewhere |
 
+mod calls;
 pub(crate) mod elements;
 mod links;
 pub(crate) mod reads;

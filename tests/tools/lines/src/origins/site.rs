@@ -89,13 +89,12 @@ impl<'r> Site<'r> {
 
     /// Returns the hit that begins the statement, or that begins the iteration if the expression is in a loop's header.
     pub(super) fn start_of_statement(&self) -> Option<usize> {
-        let is_iteration = |hit: usize| matches!(self.steps.probe(hit).kind, Kind::Iteration { .. });
-        self.hits().find(|hit| self.is_step_around(*hit, &self.code) || is_iteration(*hit))
+        self.hits().find(|hit| self.is_step_around(*hit, &self.code) || self.steps.is_iteration(*hit))
     }
 
     pub(super) fn execution(&self) -> Option<Execution> {
         let line = self.file().text[..self.code.start].matches('\n').count() + 1;
-        let statement = self.statement().or_else(|| self.hits().next())?;
+        let statement = self.start_of_statement().or_else(|| self.hits().next())?;
         Some(Execution { line, ..Execution::of(&self.steps, Spot::of(statement)) })
     }
 
@@ -135,10 +134,11 @@ impl<'r> Site<'r> {
         }
         // The iteration's own probe is between the receipt and the binding. The statement before may have received too.
         let previous = self.end.checked_sub(2)?;
-        let mut calls = self.steps.statement_of(previous).into_iter().flat_map(|it| self.steps.calls_of(it));
-        let may_receive = calls.any(|call| call.name.contains("recv") || call.name.starts_with("call"));
-        let has_returned = self.steps.hits[previous].is_return;
-        self.arrival(recorded, previous, |it| it == Carrier::Channel).filter(|_| has_returned || !may_receive)
+        let is_over = |call: &Call| self.steps.hits[previous].is_return && call.may_enter(self.steps.probe(previous));
+        let mut calls = self.hits().nth(1).into_iter().flat_map(|hit| self.steps.open_calls(hit));
+        let may_receive =
+            calls.any(|call| (call.name.contains("recv") || call.name.starts_with("call")) && !is_over(call));
+        self.arrival(recorded, previous, |it| it == Carrier::Channel).filter(|_| !may_receive)
     }
 
     /// Returns the `source` that `variable` was last bound to.
@@ -151,7 +151,9 @@ impl<'r> Site<'r> {
             self.steps.role(hit) == Some(Role::Locals) && self.steps.spots(hit).any(is_it)
         };
         // Some variables have no probe, and those of a guard or a let chain can be used before theirs.
-        let hit = self.hits().find(|hit| binds(*hit) || self.is_step_around(*hit, source))?;
+        let repeats =
+            |hit: usize| self.steps.is_iteration(hit) && self.steps.calls_of(hit).any(|it| encloses(source, &it.code));
+        let hit = self.hits().find(|hit| binds(*hit) || self.is_step_around(*hit, source) || repeats(*hit))?;
         let end = if binds(hit) { hit } else { self.steps.end_of_statement(hit).min(self.end) };
         Some(Self { end, ..self.at(source) })
     }
@@ -194,13 +196,13 @@ impl<'r> Site<'r> {
 
     /// Returns the hits that enter traced code which `call` may have called.
     pub(super) fn callees(&self, call: &Call) -> Vec<usize> {
-        self.entries().filter(|entry| call.may_enter(self.steps.probe(*entry))).collect()
+        self.entries().filter(|entry| self.steps.calls_behind(*entry).iter().any(|it| it.code == call.code)).collect()
     }
 
     /// Returns the expression that `call` has returned, if it is known to have entered traced code once.
     pub(super) fn traced_result(&self, call: &Call) -> Option<Self> {
         let [entry] = self.callees(call)[..] else { return None };
-        self.steps.call_behind(entry).filter(|only| only.code == call.code).and_then(|_| self.result_of(entry))
+        self.steps.call_behind(entry).and_then(|_| self.result_of(entry))
     }
 
     /// Returns true if the expression copies a value, instead of passing on a reference to it.
@@ -251,13 +253,15 @@ impl<'r> Site<'r> {
             let end = self.steps.return_of(entry).unwrap_or(self.end);
             Self { end, ..self.clone() }.arrival(recorded, entry, is_meant).is_some()
         };
-        let is_alone = !self.steps.calls_of(self.statement()?).any(is_rival) && !self.entries().any(receives);
-        self.arrival(recorded, self.start_of_statement()?, is_meant).filter(|_| is_alone)
+        let start = self.start_of_statement()?;
+        let mut calls = self.hits().take_while(|hit| *hit >= start).flat_map(|hit| self.steps.calls_of(hit));
+        let is_alone = !calls.any(is_rival) && !self.entries().any(receives);
+        self.arrival(recorded, start, is_meant).filter(|_| is_alone)
     }
 
     /// Returns the only call in this statement that has one of these `names`.
     fn call_named(&self, names: impl Fn(&str) -> bool) -> Option<&'r Call> {
-        let mut calls = self.steps.calls_of(self.statement()?).filter(|call| names(&call.name));
+        let mut calls = self.steps.open_calls(self.start_of_statement()?).filter(|call| names(&call.name));
         calls.next().filter(|_| calls.next().is_none())
     }
 

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
-use std::ptr;
 
 use plumbing::listing_request::Turn;
-use probed::protocol::{Hit, Point, Trace, Writer, probe_position};
+use probed::protocol::{Hit, Point, Trace, Writer};
 
-use crate::forms::{Call, Forms, Variable, encloses};
+use crate::forms::{Forms, Variable, encloses};
 use crate::probe::{Kind, Named, Outcome, Probe, Role};
 use crate::source::Sources;
 
@@ -185,9 +184,7 @@ impl<'r> Steps<'r> {
     /// Returns the hit after those of `statement` itself. The statements inside it do not count.
     pub(crate) fn end_of_statement(&self, statement: usize) -> usize {
         let is_outside = |hit: &usize| {
-            let probe = self.probe(*hit);
-            let is_next = matches!(probe.kind, Kind::Step { .. } | Kind::Iteration { .. }) || self.hits[*hit].is_return;
-            self.call_of[*hit] == self.call_of[statement] && is_next
+            self.call_of[*hit] == self.call_of[statement] && (self.begins_work(*hit) || self.hits[*hit].is_return)
         };
         (statement + 1..self.hits.len()).find(is_outside).unwrap_or(self.hits.len())
     }
@@ -248,7 +245,7 @@ impl<'r> Steps<'r> {
     /// Returns the statement that has called the function or closure of `hit`, with the hit that enters that call.
     pub(crate) fn calling_statement(&self, hit: usize) -> Option<(usize, usize)> {
         let entry = self.entry_of(self.call_of[hit])?;
-        let mut steps = self.own_hits(self.caller_of(hit)?, entry).filter(|it| self.is_step(*it));
+        let mut steps = self.own_hits(self.caller_of(hit)?, entry).filter(|it| self.begins_work(*it));
         let last = steps.next()?;
         // The last statement may have been one in an argument, or one in the body of a loop whose header calls.
         let around = steps.filter(|outer| encloses(&self.probe(*outer).code, &self.probe(last).code));
@@ -262,25 +259,13 @@ impl<'r> Steps<'r> {
         matches!(self.probe(hit).kind, Kind::Step { .. })
     }
 
-    /// Returns the calls in `statement`, without those in its closures and blocks.
-    pub(crate) fn calls_of(&self, statement: usize) -> impl Iterator<Item = &'r Call> {
-        let file = self.sources.file_of(self.hits[statement].probe);
-        let code = &self.probe(statement).code;
-        let later = &file.probes[probe_position(self.hits[statement].probe).1 + 1..];
-        let inner = later.iter().take_while(|it| it.code.start < code.end);
-        let inner = inner.filter(|it| matches!(it.kind, Kind::Step { is_arm: false, .. } | Kind::Closure { .. }));
-        file.forms.calls_in(code).filter(move |call| !inner.clone().any(|it| encloses(&it.code, &call.code)))
+    pub(crate) fn is_iteration(&self, hit: usize) -> bool {
+        matches!(self.probe(hit).kind, Kind::Iteration { .. })
     }
 
-    /// Returns the call in the source that has led to the hit `entry`, if only one can have.
-    pub(crate) fn call_behind(&self, entry: usize) -> Option<&'r Call> {
-        let (statement, _) = self.calling_statement(entry)?;
-        let mut calls = self.calls_of(statement).filter(|call| call.may_enter(self.probe(entry)));
-        // Untraced code calls the closures that are passed to it.
-        let is_argument = self.callable(statement).code != self.probe(entry).code
-            && ptr::eq(self.forms(statement), self.forms(entry))
-            && encloses(&self.probe(statement).code, &self.probe(entry).code);
-        calls.next().filter(|_| calls.next().is_none() && !is_argument)
+    /// Returns true if `hit` begins a statement, or returns to the header of a loop.
+    fn begins_work(&self, hit: usize) -> bool {
+        self.is_step(hit) || self.is_iteration(hit)
     }
 
     /// Returns a number for the call of `hit`. A call has a greater one than its callers in the same part of the trace.
@@ -325,7 +310,7 @@ impl<'r> Steps<'r> {
     pub(crate) fn statement_before(&self, event: u64) -> Option<(usize, usize)> {
         let end = self.hits.partition_point(|hit| hit.event < event);
         let last = end.checked_sub(1)?;
-        let is_step = |hit: &usize| self.is_step(*hit);
+        let is_step = |hit: &usize| self.begins_work(*hit);
         // After a return, the caller's statement continues.
         let caller = self.calling_statement(last).filter(|_| self.hits[last].is_return).map(|(statement, _)| statement);
         caller.or_else(|| self.earlier_in_call(last).find(is_step)).or_else(|| (0..end).rfind(is_step)).zip(Some(end))

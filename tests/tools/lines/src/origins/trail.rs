@@ -12,7 +12,7 @@ use plumbing::listing_request::{Carrier, Source, Turn};
 use super::reads::Execution;
 use super::site::Site;
 use super::steps::{Spot, Steps};
-use crate::forms::{Binding, Call, Form, Member, Variable, encloses};
+use crate::forms::{Binding, Call, Form, Member, Variable};
 use crate::recorded::Recorded;
 
 /// The most expressions through which a value is followed.
@@ -212,10 +212,12 @@ impl<'t, 'r> Trails<'t, 'r> {
     /// Returns the place at which the closure that `site` is in was created.
     fn definition(&mut self, site: &Site<'r>) -> Option<Site<'r>> {
         let closure = site.callable();
+        let entry = site.steps.entry_of(site.call);
+        // A closure that is called through a variable may have been stored, and may have captured an earlier value.
+        let is_current = |entry| site.steps.is_open_closure(entry) || site.steps.calls_behind(entry).is_empty();
         let mut place = match site.caller() {
-            // A closure from another statement may have captured an earlier value of the caller's variable.
-            Some(caller) if caller.defines(closure) && encloses(&caller.code, &closure.code) => return Some(caller),
-            Some(caller) => caller.at(site.steps.call_behind(site.steps.entry_of(site.call)?)?.callee.as_ref()?),
+            Some(caller) if caller.defines(closure) && is_current(entry?) => return Some(caller),
+            Some(caller) => caller.at(site.steps.call_behind(entry?)?.callee.as_ref()?),
             None => self.spawning(site)?.last_argument_of(&["spawn", "call_then"])?,
         };
         let path = std::mem::take(&mut self.path);

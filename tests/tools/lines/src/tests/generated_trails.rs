@@ -23,6 +23,9 @@ impl Pair {
     fn last() -> Self { Self { x: 1 + 1, y: 1 + 1 } }
     fn flipped(&mut self) -> Self { std::mem::swap(&mut self.x, &mut self.y); self.clone() }
 }
+fn pause() -> std::time::Duration { std::time::Duration::from_millis(1) }
+fn first_of(pair: &mut Pair) -> &mut u8 { &mut pair.x }
+fn pair_of(x: u8, y: u8) -> Pair { Pair { x, y } }
 fn flipped(pair: &mut Pair) -> Pair { std::mem::swap(&mut pair.x, &mut pair.y); pair.clone() }
 #[derive(Debug)] enum Event { Both(u8, u8), Nested { pair: Pair } }
 fn keep(_: u8) {}
@@ -34,7 +37,7 @@ fn through<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
 }
 ";
 /// Statements that set `a` to `X` and `b` to `Y`, each with true if a value must be followed through it.
-const HOPS: [(&str, bool); 22] = [
+const HOPS: [(&str, bool); 31] = [
     ("let (tx, rx) = unbounded(); tx.send((X, Y)).unwrap(); let (a, b) = rx.recv().unwrap();", true),
     (
         "let (tx, rx) = unbounded(); tx.send(X).unwrap(); tx.send(Y).unwrap(); let a = rx.recv().unwrap(); let b = rx.recv().unwrap();",
@@ -86,6 +89,50 @@ const HOPS: [(&str, bool); 22] = [
     ("let Pair { x: a, y: b } = Some(Pair { x: Y, y: X }).as_mut().unwrap().flipped();", false),
     ("let (pair, _) = &mut (Pair { x: Y, y: X }, 0); let Pair { x: a, y: b } = flipped(pair);", false),
     ("let pair = &Pair { x: X, y: Y }; let Pair { x: a, y: b } = pair.clone();", true),
+    (
+        "let mut pair = Pair { x: 0, y: 0 };\nlet first = first_of(&mut pair); // 1 + 1\n*first = X; let (a, b) = (*first, Y);",
+        false,
+    ),
+    // A call begins after a statement inside its arguments, or in the header of a loop.
+    (
+        "let (tx, rx) = unbounded(); tx.send((X, Y, match X {\n_ => 1 + 1,\n})).unwrap(); let (a, b, _) = rx.recv().unwrap();",
+        true,
+    ),
+    (
+        "let (tx, rx) = unbounded(); while tx.send((X, Y)).is_ok() && tx.len() < 2 {\nkeep(1 + 1);\n}\n\
+         rx.recv().unwrap(); let (a, b) = rx.recv().unwrap();",
+        true,
+    ),
+    (
+        "let (tx, rx) = unbounded(); tx.send(X).unwrap(); tx.send(Y).unwrap(); let (out, back) = unbounded();\n\
+         while let Ok(value) = rx.try_recv() && out.send(value).is_ok() { keep(0); }\n\
+         let a = back.recv().unwrap(); let b = back.recv().unwrap();",
+        true,
+    ),
+    (
+        "let (tx, rx) = unbounded(); let ignore = |_: &u8| (); let both = vec![X, Y];\n\
+         for _ in both.iter().map(|value| tx.send(*value).unwrap()) { ignore(&X); }\n\
+         let a = rx.recv().unwrap(); let b = rx.recv().unwrap();",
+        false,
+    ),
+    // Untraced code calls a closure outside the statement that creates it.
+    (
+        "let (tx, rx) = unbounded(); for _ in (0..2).map(|_| tx.send((X, Y)).unwrap()) { keep(0); }\n\
+         rx.recv().unwrap(); let (a, b) = rx.recv().unwrap();",
+        true,
+    ),
+    (
+        "let (tx, rx) = unbounded(); let send = |_| tx.send((X, Y)).unwrap(); (0..1).for_each(send); let (a, b) = rx.recv().unwrap();",
+        true,
+    ),
+    ("let make = Event::Both; let (_, Pair { x: a, y: b }) = (make(0, 0), pair_of(X, Y));", true),
+    // A loop that is not over a channel follows a receive.
+    (
+        "let (tx, rx) = unbounded(); tx.send(X).unwrap(); tx.send(X).unwrap(); let both = vec![X, Y]; let (out, back) = unbounded();\n\
+         for value in both { out.send(value).unwrap(); _ = rx.recv_timeout(pause()); }\n\
+         let a = back.recv().unwrap(); let b = back.recv().unwrap();",
+        false,
+    ),
     // A traced method and an untraced one have the same name.
     (
         "let (_, Some(Pair { x: a, y: b })) = (Pair::last(), [Pair { x: X, y: Y }].last().cloned()) else { return };",

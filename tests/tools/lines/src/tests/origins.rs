@@ -93,10 +93,18 @@ fn a_value_is_followed_through_the_arms_of_select() {
 
 #[test]
 fn a_failed_receive_does_not_get_the_message_of_another_in_its_statement() {
-    let listing = SAMPLE.run("empty").at("(beside, after, taken)");
+    let listing = SAMPLE.run("empty").at("(beside, after, around, taken)");
     listing.row("beside = None", "let (beside, _)");
     listing.row("after = None", "let (after, _)");
+    listing.row("around = None", "let (around, _)");
     listing.row("taken = Some(22)", "filling.send(");
+}
+
+#[test]
+fn a_message_is_followed_from_the_header_of_a_loop_that_began_long_ago() {
+    let mut run = SAMPLE.run("old loops");
+    run.at("direct + 23").row("direct = 18", "number + number");
+    run.at("indirect + 24").row("indirect = 38", "number + number");
 }
 
 #[test]

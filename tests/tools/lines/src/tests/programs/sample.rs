@@ -23,6 +23,7 @@ pub fn run(name: &str) {
         "counters" => counters,
         "selected" => selected,
         "empty" => empty_channel,
+        "old loops" => old_loops,
         "untraced" => untraced,
         "wait" => across_wait,
         "message" => message,
@@ -246,12 +247,36 @@ fn selected() {
 
 fn empty_channel() {
     let ((filling, full), (_unused, empty)) = (unbounded(), unbounded::<u8>());
-    in_thread("producer", move || [1, 2, 3].into_iter().for_each(|_| filling.send(22_u8).unwrap()));
+    in_thread("producer", move || (0..4).for_each(|_| filling.send(22_u8).unwrap()));
     let (beside, _) = (empty.try_recv().ok(), full.try_recv().ok());
     let (after, _) = (empty.try_recv().ok(), take_one(&full));
+    let (around, _) = (empty.try_recv().ok(), if after.is_none() { full.try_recv().ok() } else { None });
     let taken = full.recv_timeout(MILLISECOND * double(1) as u32).ok();
     thread::sleep(MILLISECOND);
-    keep((beside, after, taken));
+    keep((beside, after, around, taken));
+}
+
+/// Each loop has begun many turns before its last message.
+fn old_loops() {
+    let (outbox, inbox) = unbounded();
+    thread::spawn("producer", move || {
+        for number in 0..20_u8 {
+            thread::sleep(MILLISECOND);
+            outbox.send(number + number).unwrap();
+        }
+    });
+    while let Ok(direct) = inbox.recv()
+        && direct < 20
+    {
+        keep(direct + 23);
+    }
+    while let Some(indirect) = next_of(&inbox) {
+        keep(indirect + 24);
+    }
+}
+
+fn next_of(channel: &Receiver<u8>) -> Option<u8> {
+    channel.recv().ok()
 }
 
 fn take_one(channel: &Receiver<u8>) -> Option<u8> {
