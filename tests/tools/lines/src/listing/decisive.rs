@@ -20,6 +20,7 @@ const ENDLESS_ITERATIONS: usize = 2;
 const ROOTS_MAX: usize = 16;
 
 /// A turn that may be listed.
+#[derive(Clone)]
 pub(super) struct Candidate<'r> {
     pub(super) trace: &'r Trace,
     pub(super) relevance: Relevance,

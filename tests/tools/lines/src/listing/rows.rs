@@ -38,8 +38,6 @@ pub(crate) enum Content {
     },
     /// This many iterations of a loop, or calls of a closure, are folded.
     Repetitions(usize),
-    /// This many iterations are folded, because the turn is listed for another one.
-    OtherIterations(usize),
     /// The thread panics at this place, which has no probes.
     Panic(String),
     Remark(String),
@@ -51,7 +49,6 @@ impl Content {
         Some(match self {
             Self::Code { .. } => return None,
             Self::Repetitions(count) => format!("{} of these lines", counted(*count, "more repetition")),
-            Self::OtherIterations(count) => format!("{} folded", counted(*count, "other iteration")),
             Self::Panic(place) => format!("it panics at {place}, in code that is not traced here"),
             Self::Remark(remark) => remark.clone(),
         })
@@ -113,7 +110,7 @@ impl<'f, 's> Folder<'f, 's> {
                 Node::Call(call)
                     if chosen.is_some() && scope.callable.is_none() && self.folding.is_other_work(call) => {}
                 Node::Iteration(other) if chosen == Some(other.first.probe) && self.folding.is_other_work(other) => {
-                    self.fold_iteration(other, scope);
+                    scope.repeated.entry(other.first.probe).or_default();
                 }
                 Node::Hit(hit) => self.add_hit(hit, scope),
                 Node::Call(call) => self.add_call(call, scope),
@@ -125,17 +122,6 @@ impl<'f, 's> Folder<'f, 's> {
                 }
             }
         }
-    }
-
-    fn fold_iteration(&mut self, iteration: &Group<'_>, scope: &mut Scope) {
-        scope.repeated.entry(iteration.first.probe).or_default();
-        let nesting = self.sources.probe(iteration.first.probe).nesting.saturating_sub(scope.outer_blocks);
-        if let Some(Row { content: Content::OtherIterations(count), depth, nesting: own, .. }) = self.rows.last_mut()
-            && (*depth, *own) == (scope.depth, nesting)
-        {
-            return *count += 1;
-        }
-        self.push(iteration.first, scope.depth, nesting, Content::OtherIterations(1));
     }
 
     fn add_hit(&mut self, hit: &Hit, scope: &mut Scope) {

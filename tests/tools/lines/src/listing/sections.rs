@@ -66,7 +66,7 @@ impl Section {
             let event_of = |order: &u64| steps.position_of(*order).map(|hit| steps.hits[hit].event);
             let is_in_share =
                 |row: &Row| row.orders.iter().filter_map(event_of).any(|it| candidate.share.contains(&it));
-            let is_kept = |row: &Row| row.place().is_none() || is_in_share(row) || is_marked(row);
+            let is_kept = |row: &Row| is_in_share(row) || is_marked(row);
             section
                 .rows
                 .retain(|row| helpers == Helpers::All || candidate.relevance < Relevance::Marked || is_kept(row));

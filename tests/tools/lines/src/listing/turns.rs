@@ -112,16 +112,23 @@ impl<'r> Lister<'_, 'r> {
     fn examine(&self, candidate: &Candidate<'r>) -> Examined<'r> {
         let Candidate { trace, relevance, .. } = *candidate;
         let steps = Steps::new(self.recorded.sources, trace);
-        let own_work = decisive::own_work(self.recorded, candidate, &steps);
+        let mut own_work = decisive::own_work(self.recorded, candidate, &steps);
         let mut decision = match relevance {
             Relevance::Stalled => Decision::of_idle_thread(&steps, self.choice),
             _ => Decision::of(self.recorded, candidate, (&steps, &own_work)),
         };
+        // The marked line may serve an earlier input of the turn than the one that the report names.
+        let marked_event = decision.mark.map(|(hit, _)| steps.hits[hit].event);
+        let mut candidate = candidate.clone();
+        if let Some(event) = marked_event.filter(|event| !candidate.share.contains(event)) {
+            (candidate.events, candidate.share) = (vec![event], self.recorded.work_around(trace.turn, event));
+            own_work = decisive::own_work(self.recorded, &candidate, &steps);
+        }
         // If something is missing, the lines after the mark may be those that omit it.
         decision.cut.take_if(|_| self.choice.is_omission || self.choice.missing.is_some());
         let deciding = steps.walk(&decision.roots, |_| true);
         let panic = self.choice.panic.as_ref().filter(|(turn, _)| *turn == trace.turn).map(|(_, stack)| &stack[..]);
-        let mut section = Section::of_turn(candidate, (&steps, &deciding), &decision, panic, self.printer.length);
+        let mut section = Section::of_turn(&candidate, (&steps, &deciding), &decision, panic, self.printer.length);
 
         if let Some((missing, mark)) = self.choice.missing.as_ref().zip(section.mark)
             && relevance == Relevance::Marked
@@ -141,7 +148,7 @@ impl<'r> Lister<'_, 'r> {
             Relevance::Stalled => ", in its last turn",
             _ => "",
         };
-        let event = decision.mark.map(|(hit, _)| steps.hits[hit].event).or(candidate.events.first().copied());
+        let event = marked_event.or(candidate.events.first().copied());
         let cause = self.recorded.cause(trace.turn, event.unwrap_or(steps.hits[0].event));
         let part = Part { trace, cause: format!("{cause}{ending}"), section };
         let mark = decision.mark.map(|(hit, _)| hit);

@@ -123,3 +123,12 @@ fn a_replay_that_crashes_or_cannot_write_its_recording_says_so() {
         assert!(error.contains(words) && !error.contains("differs"), "{error}");
     }
 }
+
+#[test]
+fn a_mark_before_the_reported_input_of_its_turn_is_listed_with_its_own_lines() {
+    let mut run = SAMPLE.run("queued");
+    let turns = vec![run.turn_of("all jobs", Relevance::Marked)];
+    let choice = Choice { turns, mark: Some(SAMPLE.place("urgent job")), ..Choice::default() };
+    let listing = run.ask(Question::Failure(choice)).marks("urgent job");
+    listing.has(&["25 < 26: yes", "if is_urgent", "urgent job"]).lacks("26 < 26").lacks("  .. ");
+}

@@ -24,6 +24,7 @@ pub fn run(name: &str) {
         "selected" => selected,
         "empty" => empty_channel,
         "old loops" => old_loops,
+        "queued" => queued,
         "untraced" => untraced,
         "wait" => across_wait,
         "message" => message,
@@ -273,6 +274,19 @@ fn old_loops() {
     while let Some(indirect) = next_of(&inbox) {
         keep(indirect + 24);
     }
+}
+
+/// One turn handles several messages.
+fn queued() {
+    let (queue, waiting) = unbounded();
+    in_thread("producer", move || [27_u8, 28, 29, 25, 26].into_iter().for_each(|job| queue.send(job).unwrap()));
+    while let Ok(job) = waiting.try_recv() {
+        let is_urgent = job < 26;
+        if is_urgent {
+            keep("urgent job");
+        }
+    }
+    keep("all jobs");
 }
 
 fn next_of(channel: &Receiver<u8>) -> Option<u8> {
