@@ -10,6 +10,7 @@ use probed::protocol::Ending;
 use super::Examined;
 use super::rows::Row;
 use super::table::{Entry, subject};
+use crate::forms::encloses;
 use crate::layout::{WIDTH, seconds};
 use crate::notes::Length;
 use crate::origins::reads::Execution;
@@ -46,16 +47,21 @@ pub(super) fn missed_changes<'a, 'r: 'a>(
     })
 }
 
-/// Lists the functions that have run and use none of their parameters, as unfinished ones do. No value leads to them.
+/// Lists the functions that have run and use none of their parameters, as unfinished ones do, each with its first statement.
+/// No value leads to them.
 pub(super) fn stubs(recorded: &Recorded<'_>) -> Option<String> {
     let files = recorded.sources.0.iter().zip(&recorded.recording.reached);
     let probes = files.flat_map(|(source, hits)| source.probes.iter().zip(hits).map(move |probe| (source, probe)));
     let mut stubs = probes
         .filter(|(_, (probe, hits))| **hits > 0 && matches!(probe.kind, Kind::Function { ignores_inputs: true, .. }));
-    let rows = String::from_iter(stubs.by_ref().take(STUBS_MAX).map(|(source, (Probe { line, .. }, _))| {
-        let row =
-            format!("  {}:{line}  {}", recorded.sources.short_name(source), source.line(*line).unwrap_or_default());
-        cut(&row, WIDTH) + "\n"
+    let rows = String::from_iter(stubs.by_ref().take(STUBS_MAX).map(|(source, (stub, _))| {
+        let row = |line: usize, indentation: &str| {
+            let code = source.line(line).unwrap_or_default();
+            cut(&format!("  {}:{line}  {indentation}{code}", recorded.sources.short_name(source)), WIDTH) + "\n"
+        };
+        let first =
+            source.probes.iter().find(|it| matches!(it.kind, Kind::Step { .. }) && encloses(&stub.code, &it.code));
+        row(stub.line, "") + &first.filter(|it| it.line > stub.line).map_or_default(|it| row(it.line, "  "))
     }));
     let rest = Some(stubs.count()).filter(|count| *count > 0).map_or_default(|count| format!("  and {count} more\n"));
     (!rows.is_empty()).then(|| format!("These functions have run, and use none of their parameters:\n{rows}{rest}"))

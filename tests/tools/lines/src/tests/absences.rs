@@ -31,6 +31,7 @@ fn each_branch_that_never_ran_is_named_once() {
 
 #[test]
 fn a_stub_is_named_if_it_has_run_in_any_turn() {
-    failure("helpers", "guard.term = 60").has(&["use none of their parameters", "fn save(", "fn restore("]);
+    let listing = failure("helpers", "guard.term = 60");
+    listing.has(&["use none of their parameters", "fn save(", "Ok(())", "fn restore(", "return None;"]);
     failure("unwoken", "while state.commit < 40").lacks("fn save(");
 }
