@@ -1,8 +1,8 @@
 //! Decides how many runs a worker receives at once, and how often the pool reads their results.
 //!
-//! A short run takes about two milliseconds. If the pool's threads woke up after each one, they would take a tenth of the
-//! command's CPU time. So a worker receives a *batch* of such runs, which it performs one after
-//! another. It still reports the start and the end of each, so a run that dies or hangs is identified as usual.
+//! A short run takes a few milliseconds, so waking the pool's threads after each one is a noticeable cost. A worker
+//! therefore receives a *batch* of such runs, which it performs one after another. It still reports the start and the end
+//! of each, so a run that dies or hangs is identified as usual.
 
 use std::time::Duration;
 
