@@ -1,8 +1,8 @@
 //! Describes how each expression of a file gets its value, as far as its syntax shows. `origins` follows these forms
 //! backward through the hits of a run.
 //!
-//! A value can change only in a variable that is declared `mut`, or through a mutable reference. Such a variable has no form
-//! where it is used, and each expression that is known to be such a reference is a *loan*.
+//! Apart from cells and locks, a value changes only in a variable that is declared `mut`, or through a mutable reference.
+//! Such a variable has no form where it is used. An expression that is known to be such a reference is a *loan*.
 
 mod parser;
 

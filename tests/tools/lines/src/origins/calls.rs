@@ -59,10 +59,6 @@ impl<'r> Steps<'r> {
             own.is_some_and(|own| self.open_statements(hit).any(|(_, open)| ptr::eq(open, own)))
         })
     }
-
-    fn file_of(&self, hit: usize) -> &'r Source {
-        self.sources.file_of(self.hits[hit].probe)
-    }
 }
 
 /// Returns the calls in the statement whose probe has this `position`, without those in its closures and blocks.

@@ -45,7 +45,7 @@ impl<'r> Site<'r> {
     }
 
     pub(super) fn file(&self) -> &'r source::Source {
-        self.steps.sources.file_of(self.steps.hits[self.steps.first_of(self.call)].probe)
+        self.steps.file_of(self.steps.first_of(self.call))
     }
 
     pub(super) fn forms(&self) -> &'r Forms {

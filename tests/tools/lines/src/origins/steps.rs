@@ -8,7 +8,7 @@ use probed::protocol::{Hit, Point, Trace, Writer};
 
 use crate::forms::{Forms, Variable, encloses};
 use crate::probe::{Kind, Named, Outcome, Probe, Role};
-use crate::source::Sources;
+use crate::source::{Source, Sources};
 
 /// The most hits before a value that are searched for its inputs.
 pub(super) const SEARCHED_MAX: usize = 2_000;
@@ -83,8 +83,12 @@ impl<'r> Steps<'r> {
         self.turns[self.turns.partition_point(|(first, _)| *first <= hit) - 1].1
     }
 
+    pub(super) fn file_of(&self, hit: usize) -> &'r Source {
+        self.sources.file_of(self.hits[hit].probe)
+    }
+
     pub(crate) fn forms(&self, hit: usize) -> &'r Forms {
-        &self.sources.file_of(self.hits[hit].probe).forms
+        &self.file_of(hit).forms
     }
 
     pub(crate) fn probe(&self, hit: usize) -> &'r Probe {
@@ -93,7 +97,7 @@ impl<'r> Steps<'r> {
 
     /// Returns the folder of the crate that `hit` is in.
     pub(crate) fn crate_of(&self, hit: usize) -> Option<&'r str> {
-        self.sources.file_of(self.hits[hit].probe).crate_folder()
+        self.file_of(hit).crate_folder()
     }
 
     pub(crate) fn role(&self, hit: usize) -> Option<Role> {
@@ -136,7 +140,7 @@ impl<'r> Steps<'r> {
 
     /// Returns the probe of the function or closure that `hit` is in.
     pub(crate) fn callable(&self, hit: usize) -> &'r Probe {
-        &self.sources.file_of(self.hits[hit].probe).probes[self.probe(hit).callable]
+        &self.file_of(hit).probes[self.probe(hit).callable]
     }
 
     pub(crate) fn line(&self, spot: Spot) -> usize {
