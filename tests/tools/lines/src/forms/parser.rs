@@ -137,6 +137,8 @@ impl Parser {
         }
         self.visit_block(body);
         let results = [mem::replace(&mut self.returned, returned), self.results_of_block(body)].concat();
+        let lends = signature.output.span().source_text().is_some_and(|output| output.contains("mut "));
+        self.forms.loans.extend(results.iter().filter(|_| lends).cloned());
         self.forms.by_code.insert(code(&signature.fn_token).start..code(body).end, Form::Callable(results));
         self.scope = scope;
     }

@@ -205,6 +205,12 @@ impl<'r> Site<'r> {
         self.steps.call_behind(entry).and_then(|_| self.result_of(entry))
     }
 
+    /// Returns true if the expression is known to be a mutable reference.
+    pub(super) fn is_loan(&self) -> bool {
+        let lends = |call| self.traced_result(call).is_some_and(|result| result.is_loan());
+        self.forms().is_loan(&self.code) || matches!(self.form(), Some(Form::Call(call)) if lends(call))
+    }
+
     /// Returns true if the expression copies a value, instead of passing on a reference to it.
     pub(super) fn is_copy(&self) -> bool {
         match self.form() {

@@ -84,7 +84,7 @@ impl<'t, 'r> Trails<'t, 'r> {
         let mut best: Option<(usize, Site<'r>, Carrier)> = None;
         let (mut copy, mut is_lent) = (None, false);
         while let Some(site) = next {
-            is_lent |= site.forms().is_loan(&site.code);
+            is_lent |= site.is_loan();
             match self.carrier {
                 // The value may have changed between the loan and its copy.
                 Some(_) if is_lent => return copy.or(best).map(|(_, site, by)| End::Sent(site.execution(), by)),

@@ -25,6 +25,8 @@ impl Pair {
 }
 fn pause() -> std::time::Duration { std::time::Duration::from_millis(1) }
 fn first_of(pair: &mut Pair) -> &mut u8 { &mut pair.x }
+fn second_of(pair: &mut Pair) -> Option<&mut u8> { Some(&mut pair.y).filter(|_| true) }
+fn set(place: &mut u8, value: u8) { *place = value; }
 fn pair_of(x: u8, y: u8) -> Pair { Pair { x, y } }
 fn flipped(pair: &mut Pair) -> Pair { std::mem::swap(&mut pair.x, &mut pair.y); pair.clone() }
 #[derive(Debug)] enum Event { Both(u8, u8), Nested { pair: Pair } }
@@ -37,7 +39,7 @@ fn through<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
 }
 ";
 /// Statements that set `a` to `X` and `b` to `Y`, each with true if a value must be followed through it.
-const HOPS: [(&str, bool); 31] = [
+const HOPS: [(&str, bool); 32] = [
     ("let (tx, rx) = unbounded(); tx.send((X, Y)).unwrap(); let (a, b) = rx.recv().unwrap();", true),
     (
         "let (tx, rx) = unbounded(); tx.send(X).unwrap(); tx.send(Y).unwrap(); let a = rx.recv().unwrap(); let b = rx.recv().unwrap();",
@@ -91,6 +93,10 @@ const HOPS: [(&str, bool); 31] = [
     ("let pair = &Pair { x: X, y: Y }; let Pair { x: a, y: b } = pair.clone();", true),
     (
         "let mut pair = Pair { x: 0, y: 0 };\nlet first = first_of(&mut pair); // 1 + 1\n*first = X; let (a, b) = (*first, Y);",
+        false,
+    ),
+    (
+        "let mut pair = Pair { x: 0, y: 0 };\nlet second = second_of(&mut pair).unwrap(); // 1 + 1\nset(second, Y); let (a, b) = (X, *second);",
         false,
     ),
     // A call begins after a statement inside its arguments, or in the header of a loop.
