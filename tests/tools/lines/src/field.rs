@@ -7,8 +7,6 @@ use probed::protocol::{FieldPlan, FieldWrite, FieldWrites, Search, Value};
 
 use crate::layout::{Table, counted, next_step, wrapped};
 use crate::notes::{Length, change_of};
-use crate::origins::reads::Explainer;
-use crate::origins::steps::Steps;
 use crate::recorded::{Recorded, settle};
 use crate::replay::Replay;
 use crate::source::Sources;
@@ -69,8 +67,8 @@ fn table_of(recorded: &Recorded<'_>, writes: &FieldWrites) -> Table {
             table.add_gap(format!("{} more{kinds}", writes.changes.omitted));
         }
         // Only a turn that is kept shows which element it writes, and the whole of a long value.
-        let steps = recorded.trace(point.turn).map(|trace| Steps::new(recorded.sources, trace));
-        let element = steps.and_then(|steps| Explainer::new(recorded).element_of(&steps, steps.spot_of(*point)?));
+        let steps = recorded.trace(point.turn).map(|trace| recorded.steps(trace));
+        let element = steps.and_then(|steps| recorded.element_of(&steps, steps.spot_of(*point)?));
         let change = description(value, *is_doubtful, element, length);
         table.add(point.at, actor, point.order, vec![recorded.sources.place_of_write(*point), change]);
     }

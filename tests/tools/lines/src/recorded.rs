@@ -6,10 +6,12 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
+use std::rc::Rc;
 
 use plumbing::listing_request::{Carrier, Input, Question, Request, Source, Turn};
 use probed::protocol::{Ending, Recording, Search, Trace};
 
+use crate::origins::steps::Steps;
 use crate::replay::Replay;
 use crate::source::Sources;
 
@@ -33,6 +35,8 @@ pub(crate) struct Recorded<'r> {
     missing: RefCell<BTreeSet<Turn>>,
     /// The turns whose reads the next replay must check again.
     readers: RefCell<BTreeSet<Turn>>,
+    /// The steps that have been built, by their first and last turns.
+    steps: RefCell<BTreeMap<(Turn, Turn), Rc<Steps<'r>>>>,
 }
 
 /// Replays the run once or twice, so that `answer` has the turns that it asks for, and returns its last result. It starts
@@ -53,9 +57,9 @@ pub(crate) fn settle<T>(
     let mut recording = replays.record_until(&kept, search.clone(), may_stop.then(|| kept.clone()))?;
     let mut replays_left = if recording.found.is_empty() { 1 } else { 2 };
     loop {
-        let (missing, readers) = Default::default();
+        let (missing, readers, steps) = Default::default();
         let recorded =
-            Recorded { request, sources, recording: &recording, inputs: &inputs, kept: &kept, missing, readers };
+            Recorded { request, sources, recording: &recording, inputs: &inputs, kept: &kept, missing, readers, steps };
         let result = answer(&recorded);
         let (missing, mut needed) = (recorded.missing.into_inner(), recorded.readers.into_inner());
         if missing.is_empty() || replays_left == 0 {
@@ -150,12 +154,21 @@ impl<'r> Recorded<'r> {
         earlier.last().copied().unwrap_or(0)..later.first().copied().unwrap_or(u64::MAX)
     }
 
-    /// Returns the traces of `turn` and of the kept turns right before it in its thread, in order.
-    pub(crate) fn history(&self, turn: Turn) -> Vec<&'r Trace> {
+    /// Returns the steps of `turn` and of the kept turns right before it in its thread.
+    pub(crate) fn history(&self, turn: Turn) -> Option<Rc<Steps<'r>>> {
         let kept = with_earlier(turn).rev().take_while(|it| *it == turn || self.is_kept(*it));
         let mut traces = Vec::from_iter(kept.filter_map(|turn| self.trace(turn)));
         traces.reverse();
-        traces
+        (!traces.is_empty()).then(|| self.joined(&traces))
+    }
+
+    pub(crate) fn steps(&self, trace: &'r Trace) -> Rc<Steps<'r>> {
+        self.joined(&[trace])
+    }
+
+    fn joined(&self, traces: &[&'r Trace]) -> Rc<Steps<'r>> {
+        let ends = (traces[0].turn, traces[traces.len() - 1].turn);
+        Rc::clone(self.steps.borrow_mut().entry(ends).or_insert_with(|| Rc::new(Steps::new(self.sources, traces))))
     }
 
     /// Returns the sources of what one thread receives in these `turns`, at these `events`.

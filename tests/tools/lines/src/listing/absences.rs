@@ -71,12 +71,12 @@ pub(super) fn stubs(recorded: &Recorded<'_>) -> Option<String> {
 pub(super) fn unreached_branches(recorded: &Recorded<'_>, listed: &[Examined<'_>]) -> Option<String> {
     let sources = recorded.sources;
     let (decisive, others) = listed.split_first()?;
-    let section = &decisive.part.section;
+    let section = &decisive.section;
     let marked = section.mark.map(|mark| &section.rows[mark]);
     // The functions that call the marked one may serve inputs of every kind.
     let depth = marked.filter(|_| !recorded.request.is_verbose).map_or(0, |row| row.depth);
     let own = marked.into_iter().chain(section.rows.iter().filter(|row| row.depth >= depth));
-    let rows = own.chain(others.iter().flat_map(|turn| &turn.part.section.rows));
+    let rows = own.chain(others.iter().flat_map(|turn| &turn.section.rows));
 
     let mut known = BTreeSet::new();
     let functions = rows.filter_map(Row::place).filter_map(|(file, line)| {

@@ -35,7 +35,6 @@ use plumbing::listing_request::{Choice, Question, Request, Turn};
 use probed::protocol::Search;
 
 use self::table::Entry;
-use self::text::Printer;
 use self::turns::Examined;
 use self::values::{is_worth_a_row, with_most_turns};
 use crate::layout::{counted, next_step, wrapped};
@@ -53,9 +52,9 @@ const TURN_ROWS: (usize, usize) = (1, 6);
 const FRAME_LINES: usize = 5;
 
 pub(crate) struct Lister<'l, 'r> {
-    recorded: &'l Recorded<'r>,
+    pub(crate) recorded: &'l Recorded<'r>,
     choice: &'l Choice,
-    printer: Printer<'l, 'r>,
+    length: Length,
 }
 
 /// Replays the run until `answer` has all turns that it asks for. It starts with the chosen turns and with `turns`.
@@ -77,9 +76,7 @@ pub(crate) fn settle_with<T>(
     turns.extend(choice.turns.iter().map(|chosen| chosen.moment.turn));
     turns.extend(choice.reaction.iter().map(|moment| moment.turn));
     let length = if request.is_verbose { Length::Whole } else { Length::Brief };
-    settle((request, sources), replays, (turns, search), |recorded| {
-        answer(&Lister { recorded, choice, printer: Printer { recorded, length } })
-    })
+    settle((request, sources), replays, (turns, search), |recorded| answer(&Lister { recorded, choice, length }))
 }
 
 pub(crate) fn text(request: &Request, sources: &Sources, replays: &mut dyn Replay) -> Result<String, String> {
@@ -97,22 +94,22 @@ pub(crate) fn text(request: &Request, sources: &Sources, replays: &mut dyn Repla
 
 impl Lister<'_, '_> {
     fn text(&self) -> Option<String> {
-        let Self { recorded, printer, .. } = self;
+        let Self { recorded, length, .. } = *self;
         let is_verbose = recorded.request.is_verbose;
         let (listed, others) = self.turns();
         if listed.is_empty() {
             return None;
         }
-        let mut text = printer.merged(&Vec::from_iter(listed.iter().map(|turn| &turn.part)));
+        let mut text = self.merged(&listed);
 
         let room = LINES_WANTED.saturating_sub(text.lines().count() + FRAME_LINES);
         let limit = |room: usize, (fewest, most)| if is_verbose { usize::MAX } else { room.clamp(fewest, most) };
         let used = self.used(&listed);
         let values = used.iter().filter(|read| is_verbose || is_worth_a_row(read));
         let values = with_most_turns(values.collect(), limit(room.saturating_sub(TURN_ROWS.0), VALUE_ROWS));
-        let values = Vec::from_iter(values.into_iter().map(|read| Entry::of_value(recorded, read, printer.length)));
+        let values = Vec::from_iter(values.into_iter().map(|read| Entry::of_value(recorded, read, length)));
         let omitted_values = used.len() - values.len();
-        let missed = absences::missed_changes(recorded, listed.iter().chain(&others), printer.length);
+        let missed = absences::missed_changes(recorded, listed.iter().chain(&others), length);
         // If the run ends with a violation, no thread has had the time to look again.
         let (unseen, missed) = missed.filter(|_| self.choice.is_omission).unwrap_or_default();
         let is_reached = |turn: &Examined<'_>| {
@@ -136,8 +133,7 @@ impl Lister<'_, '_> {
             text.extend(absences::unreached_branches(recorded, &listed).map(|fact| wrapped("", "  ", &fact)));
         }
         if is_verbose && !others.is_empty() {
-            let parts = Vec::from_iter(others.iter().map(|turn| &turn.part));
-            text += &format!("\nThe lines of those turns:\n{}", printer.merged(&parts));
+            text += &format!("\nThe lines of those turns:\n{}", self.merged(&others));
         }
         let first = tables.into_iter().flat_map(|(_, entries)| entries).find_map(|entry| entry.target.as_ref().ok());
         text.extend(first.map(|target| next_step(recorded.request, target.order)));
@@ -148,7 +144,7 @@ impl Lister<'_, '_> {
 /// Says what `--verbose` adds: this many `values` and `turns`, and the lines that are folded in the `listed` turns.
 fn omissions(listed: &[Examined<'_>], values: usize, turns: usize) -> Option<String> {
     let counts = [(values, "value"), (turns, "turn")].into_iter().filter(|(count, _)| *count > 0);
-    let lines = listed.iter().any(|turn| turn.part.section.is_folded).then(|| "the folded lines".to_owned());
+    let lines = listed.iter().any(|turn| turn.section.is_folded).then(|| "the folded lines".to_owned());
     let parts = Vec::from_iter(counts.map(|(count, noun)| counted(count, noun)).chain(lines));
     (!parts.is_empty()).then(|| format!("--verbose adds {}", parts.join(", ")))
 }

@@ -27,11 +27,7 @@ pub(crate) struct Outline {
     pub(crate) turns: BTreeSet<Turn>,
 }
 
-impl<'l, 'r> Lister<'l, 'r> {
-    pub(crate) fn recorded(&self) -> &'l Recorded<'r> {
-        self.recorded
-    }
-
+impl Lister<'_, '_> {
     /// Returns `None` if none of the student's code runs at the events in question.
     pub(crate) fn outline(&self) -> Option<Outline> {
         let (mut listed, others) = self.turns();
@@ -46,10 +42,10 @@ impl<'l, 'r> Lister<'l, 'r> {
         });
         let origins = Vec::from_iter(values);
         listed.truncate(1);
-        let Examined { part, steps, .. } = listed.pop()?;
+        let Examined { section, steps, .. } = listed.pop()?;
 
-        let rows = part.section.rows;
-        let marked = part.section.mark.map(|mark| &rows[mark]);
+        let rows = section.rows;
+        let marked = section.mark.map(|mark| &rows[mark]);
         let start = marked.or_else(|| rows.iter().find(|row| row.place().is_some()))?;
         let (file, line) = start.place()?;
         Some(Outline {
@@ -92,5 +88,5 @@ fn add_remark(row: Option<&mut Row>, remark: Option<String>) {
 
 /// Says when and where some `rows` of the turn of `steps` run, and why it runs at `event`.
 pub(crate) fn heading_of(recorded: &Recorded<'_>, steps: &Steps<'_>, rows: &[Row], event: u64) -> String {
-    heading(steps.sources, steps.trace, rows, recorded.cause(steps.turn(), event))
+    heading(steps, rows, recorded.cause(steps.turn(), event))
 }

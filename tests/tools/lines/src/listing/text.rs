@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use probed::debug_text::cut;
-use probed::protocol::{Hit, Trace};
+use probed::protocol::Hit;
 
 use super::rows::{Content, Row};
-use super::sections::Section;
+use super::{Examined, Lister};
 use crate::layout::{WIDTH, fits, seconds, with_notes, wrapped};
 use crate::notes::{Length, Notes};
-use crate::recorded::Recorded;
-use crate::source::Sources;
+use crate::origins::steps::Steps;
 
 /// A turn gets a new heading if it is held up for this long, as by a lock or a stall.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -20,26 +19,13 @@ const BLOCKS_MAX: usize = 6;
 /// A note that would be cut to fewer characters is left out.
 const NOTE_CHARS_MIN: usize = 20;
 
-/// A section with what is said about it.
-pub(super) struct Part<'r> {
-    pub(super) trace: &'r Trace,
-    /// Why the turn runs.
-    pub(super) cause: String,
-    pub(super) section: Section,
-}
-
-pub(super) struct Printer<'p, 'r> {
-    pub(super) recorded: &'p Recorded<'r>,
-    pub(super) length: Length,
-}
-
-impl Printer<'_, '_> {
-    /// Formats the rows of `parts` in the order in which they ran. A turn that another interrupts gets a second heading.
-    pub(super) fn merged(&self, parts: &[&Part<'_>]) -> String {
+impl Lister<'_, '_> {
+    /// Formats the rows of `turns` in the order in which they ran. A turn that another interrupts gets a second heading.
+    pub(super) fn merged(&self, turns: &[Examined<'_>]) -> String {
         let mut rows = Vec::new();
-        for (number, part) in parts.iter().enumerate() {
+        for (number, turn) in turns.iter().enumerate() {
             let mut order = 0;
-            for (position, row) in part.section.rows.iter().enumerate() {
+            for (position, row) in turn.section.rows.iter().enumerate() {
                 order = order.max(row.orders[0]);
                 rows.push((order, number, position, row));
             }
@@ -50,11 +36,11 @@ impl Printer<'_, '_> {
         let mut text = String::new();
         let mut previous: Option<(usize, Duration)> = None;
         for (_, number, position, row) in rows {
-            let Part { trace, cause, section } = parts[number];
-            let is_held_up = |at| row.at >= at + PAUSE_MIN && trace.turn.copy == 0;
+            let Examined { steps, cause, section, .. } = &turns[number];
+            let is_held_up = |at| row.at >= at + PAUSE_MIN && steps.turn().copy == 0;
             if previous.is_none_or(|(other, at)| other != number || is_held_up(at)) {
                 let cause = if position == 0 { cause } else { "continues" };
-                text += &wrapped("", "    ", &heading(self.recorded.sources, trace, &section.rows[position..], cause));
+                text += &wrapped("", "    ", &heading(steps, &section.rows[position..], cause));
             }
             previous = Some((number, row.at));
             let sign = if section.mark == Some(position) { '>' } else { ' ' };
@@ -97,7 +83,8 @@ impl Printer<'_, '_> {
 
 /// Says when and where some `rows` of a turn run, and for which `cause`. If they read a clock that differs from the run's,
 /// it also says what that clock shows.
-pub(crate) fn heading(sources: &Sources, trace: &Trace, rows: &[Row], cause: &str) -> String {
+pub(crate) fn heading(steps: &Steps<'_>, rows: &[Row], cause: &str) -> String {
+    let Steps { sources, trace, .. } = steps;
     let node = trace.actor.node.as_deref().unwrap_or("test");
     let first = rows.first().and_then(|row| trace.hits.iter().find(|hit| hit.order == row.orders[0]));
     let Hit { at, own_time, .. } = *first.unwrap_or(&trace.hits.first[0]);

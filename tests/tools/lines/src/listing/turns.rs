@@ -1,6 +1,7 @@
 //! Chooses the turns whose lines a listing shows, and finds the rows and the deciding values of each.
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use plumbing::listing_request::{Question, Relevance};
 
@@ -9,7 +10,6 @@ use super::decisive::{self, Candidate, Decision};
 use super::rows::{Content, Row};
 use super::sections::{SCREEN_ROWS, Section};
 use super::table::Entry;
-use super::text::Part;
 use crate::origins::reads::Execution;
 use crate::origins::steps::{Spot, Steps};
 use crate::probe::{Kind, Role};
@@ -23,8 +23,10 @@ const SHORT_REACTION_ROWS: usize = 8;
 
 /// A turn with its rows.
 pub(super) struct Examined<'r> {
-    pub(super) part: Part<'r>,
-    pub(super) steps: Steps<'r>,
+    pub(super) steps: Rc<Steps<'r>>,
+    /// Why the turn runs.
+    pub(super) cause: String,
+    pub(super) section: Section,
     /// The values, conditions and statements that decide.
     pub(super) roots: Vec<Spot>,
     /// The marked condition or statement.
@@ -41,13 +43,13 @@ impl Examined<'_> {
         let is_work = |hit: usize| {
             matches!(self.steps.probe(hit).kind, Kind::Comparison { .. } | Kind::Values { role: Role::State, .. })
         };
-        !self.part.section.rows.is_empty()
+        !self.section.rows.is_empty()
             && (own.any(is_work) || decisive::changes_of(&self.steps, &self.own_work).next().is_some())
     }
 
     /// Returns the hits of the rows.
     pub(super) fn listed_hits(&self) -> impl DoubleEndedIterator<Item = usize> {
-        let rows = self.part.section.rows.iter().filter(|row| row.place().is_some());
+        let rows = self.section.rows.iter().filter(|row| row.place().is_some());
         rows.flat_map(|row| &row.orders).filter_map(|order| self.steps.position_of(*order))
     }
 
@@ -56,7 +58,7 @@ impl Examined<'_> {
         let change = decisive::changes_of(&self.steps, &self.own_work).next_back();
         let own = || self.listed_hits().filter(|hit| self.own_work[*hit]).max();
         let hit = change.or_else(own).or_else(|| self.listed_hits().max())?;
-        let description = Some(format!("`{}` {}", self.part.trace.actor.thread, self.part.cause));
+        let description = Some(format!("`{}` {}", self.steps.trace.actor.thread, self.cause));
         let target = Ok(Execution::of(&self.steps, Spot::of(hit)));
         Some(Entry { subject: String::new(), target, description, remark: None })
     }
@@ -67,7 +69,7 @@ impl<'r> Lister<'_, 'r> {
     pub(super) fn turns(&self) -> (Vec<Examined<'r>>, Vec<Examined<'r>>) {
         let candidates = decisive::candidates(self.recorded, self.choice);
         let all = candidates.iter().map(|candidate| self.examine(candidate));
-        let mut others = Vec::from_iter(all.filter(|turn| !turn.part.section.rows.is_empty()));
+        let mut others = Vec::from_iter(all.filter(|turn| !turn.section.rows.is_empty()));
         if others.is_empty() || matches!(self.recorded.request.question, Question::Call(_)) {
             return (others, Vec::new());
         }
@@ -76,20 +78,19 @@ impl<'r> Lister<'_, 'r> {
         others.retain(|other| shares.iter().all(|share| share.steps.turn() != other.steps.turn()));
         // The reaction is listed up to its mark, unless a later thread has decided against sending a request.
         let end = decisive.listed_hits().max().map(|last| decisive.steps.hits[last].order);
-        let mut rows = decisive.part.section.rows.len();
+        let mut rows = decisive.section.rows.len();
         let is_listed = |share: &mut Examined<'r>| {
-            rows += share.part.section.rows.len();
+            rows += share.section.rows.len();
             rows <= REACTION_ROWS_MAX && (Some(share.steps.hits[0].order) < end || self.choice.skipped.is_some())
         };
         let shares_listed = Vec::from_iter(shares.extract_if(.., is_listed));
         // A short reaction, such as a call that never succeeds, is explained by the next turn of the report.
         let mut listed = Vec::from_iter([decisive].into_iter().chain(shares_listed));
-        let rows: usize = listed.iter().map(|turn| turn.part.section.rows.len()).sum();
+        let rows: usize = listed.iter().map(|turn| turn.section.rows.len()).sum();
         let is_alike = |other: &Examined<'r>| other.decides() && other.steps.crate_of(0) == listed[0].steps.crate_of(0);
         let next = others.iter().position(is_alike).filter(|_| rows <= SHORT_REACTION_ROWS);
         listed.extend(
-            next.filter(|next| rows + others[*next].part.section.rows.len() <= SCREEN_ROWS)
-                .map(|next| others.remove(next)),
+            next.filter(|next| rows + others[*next].section.rows.len() <= SCREEN_ROWS).map(|next| others.remove(next)),
         );
         others.extend(shares);
         (listed, others)
@@ -103,15 +104,14 @@ impl<'r> Lister<'_, 'r> {
         let mut paths = BTreeSet::new();
         let shares = candidates.map(|candidate| self.examine(&candidate)).filter(|share| share.decides());
         // A leader's threads for its peers usually run the same lines.
-        let is_new =
-            |share: &Examined<'_>| paths.insert(Vec::from_iter(share.part.section.rows.iter().map(Row::place)));
+        let is_new = |share: &Examined<'_>| paths.insert(Vec::from_iter(share.section.rows.iter().map(Row::place)));
         shares.filter(is_new).take(OTHER_SHARES_MAX).collect()
     }
 
     /// Lists the turn of `candidate`, and finds what decides in it.
     fn examine(&self, candidate: &Candidate<'r>) -> Examined<'r> {
         let Candidate { trace, relevance, .. } = *candidate;
-        let steps = Steps::new(self.recorded.sources, trace);
+        let steps = self.recorded.steps(trace);
         let mut own_work = decisive::own_work(self.recorded, candidate, &steps);
         let mut decision = match relevance {
             Relevance::Stalled => Decision::of_idle_thread(&steps, self.choice),
@@ -128,7 +128,7 @@ impl<'r> Lister<'_, 'r> {
         decision.cut.take_if(|_| self.choice.is_omission || self.choice.missing.is_some());
         let deciding = steps.walk(&decision.roots, |_| true);
         let panic = self.choice.panic.as_ref().filter(|(turn, _)| *turn == trace.turn).map(|(_, stack)| &stack[..]);
-        let mut section = Section::of_turn(&candidate, (&steps, &deciding), &decision, panic, self.printer.length);
+        let mut section = Section::of_turn(&candidate, (&steps, &deciding), &decision, panic, self.length);
 
         if let Some((missing, mark)) = self.choice.missing.as_ref().zip(section.mark)
             && relevance == Relevance::Marked
@@ -150,9 +150,9 @@ impl<'r> Lister<'_, 'r> {
         };
         let event = marked_event.or(candidate.events.first().copied());
         let cause = self.recorded.cause(trace.turn, event.unwrap_or(steps.hits[0].event));
-        let part = Part { trace, cause: format!("{cause}{ending}"), section };
+        let cause = format!("{cause}{ending}");
         let mark = decision.mark.map(|(hit, _)| hit);
         let mark = mark.map(|hit| steps.statement_of(hit).filter(|_| !steps.is_condition(hit)).unwrap_or(hit));
-        Examined { part, steps, mark, roots: decision.roots, own_work, relevance }
+        Examined { steps, cause, section, mark, roots: decision.roots, own_work, relevance }
     }
 }

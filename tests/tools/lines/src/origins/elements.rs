@@ -2,24 +2,26 @@
 
 use probed::debug_text::cut;
 
-use super::reads::Explainer;
 use super::site::Site;
 use super::steps::{Spot, Steps};
+use super::trail::Trail;
 use crate::forms::{Binding, Form, Member, encloses};
 use crate::notes::Length;
+use crate::recorded::Recorded;
 
 /// The most characters of the code that selects an element, and of its key.
 const CODE_CHARS_MAX: usize = 40;
 const KEY_CHARS_MAX: usize = 24;
 
-impl<'r> Explainer<'_, 'r> {
+impl<'r> Recorded<'r> {
     /// Describes the element that contains the place which is written at `spot`, by the code and the values that have
     /// selected it.
-    pub(crate) fn element_of(&mut self, steps: &Steps<'r>, spot: Spot) -> Option<String> {
-        let statement = self.trails.begin(steps, spot)?;
+    pub(crate) fn element_of(&self, steps: &Steps<'r>, spot: Spot) -> Option<String> {
+        let mut trail = Trail::new(self);
+        let statement = trail.begin(steps, spot)?;
         // An assignment and a method call both begin with their target.
         let target = statement.at(&(statement.code.start..statement.code.start + steps.named(spot)?.label.len()));
-        let mut sites = std::iter::successors(Some(target), |site| self.trails.step(site));
+        let mut sites = std::iter::successors(Some(target), |site| trail.step(site));
         sites.find_map(|site| selection(&site))
     }
 }

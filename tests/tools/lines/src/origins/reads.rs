@@ -6,7 +6,7 @@ use plumbing::listing_request::{Carrier, Turn};
 use probed::protocol::{Part, Point, Writer};
 
 use super::steps::{Spot, Steps};
-use super::trail::{End, Trails};
+use super::trail::{End, Trail};
 use crate::forms::encloses;
 use crate::layout::seconds;
 use crate::probe::{Named, Probe, Role};
@@ -51,12 +51,6 @@ pub(crate) struct Provenance {
     pub(super) has_traveled: bool,
 }
 
-/// Explains values. It asks `recorded` for the turn of each sender.
-pub(crate) struct Explainer<'e, 'r> {
-    recorded: &'e Recorded<'r>,
-    pub(super) trails: Trails<'e, 'r>,
-}
-
 impl Execution {
     pub(crate) fn of(steps: &Steps<'_>, spot: Spot) -> Self {
         let hit = steps.hits[spot.hit];
@@ -94,19 +88,15 @@ impl Provenance {
     }
 }
 
-impl<'e, 'r> Explainer<'e, 'r> {
-    pub(crate) fn new(recorded: &'e Recorded<'r>) -> Self {
-        Self { recorded, trails: Trails::new(recorded) }
-    }
-
+impl<'r> Recorded<'r> {
     /// Returns the values that the turn of `steps` reads or receives, in order.
-    pub(crate) fn reads(&mut self, steps: &Steps<'r>) -> Vec<(Spot, Read<'r>)> {
+    pub(crate) fn reads(&self, steps: &Steps<'r>) -> Vec<(Spot, Read<'r>)> {
         let spots = (0..steps.hits.len()).flat_map(|hit| steps.spots(hit));
         spots.filter_map(|spot| Some((spot, self.read(steps, spot)?))).collect()
     }
 
     /// Returns `None` unless `spot` is a value that can be shown, and that its line reads or receives.
-    pub(crate) fn read(&mut self, steps: &Steps<'r>, spot: Spot) -> Option<Read<'r>> {
+    pub(crate) fn read(&self, steps: &Steps<'r>, spot: Spot) -> Option<Read<'r>> {
         let named = steps.named(spot).filter(|named| named.place.part == Part::Whole)?;
         let text = steps.text(spot)?;
         let writer = steps.writer(spot);
@@ -130,8 +120,8 @@ impl<'e, 'r> Explainer<'e, 'r> {
     }
 
     /// Follows the value at `spot` to its sender or its save, or else to a value that contains it.
-    fn follow(&mut self, steps: &Steps<'r>, spot: Spot) -> Option<Provenance> {
-        let (target, carrier) = match self.trails.follow(steps, spot)? {
+    fn follow(&self, steps: &Steps<'r>, spot: Spot) -> Option<Provenance> {
+        let (target, carrier) = match Trail::new(self).follow(steps, spot)? {
             End::Sent(target, carrier) => (target, carrier),
             End::Within(..) if matches!(steps.writer(spot), Writer::Known { .. }) => return None,
             End::Within(steps, whole) => {
@@ -160,7 +150,7 @@ impl<'e, 'r> Explainer<'e, 'r> {
         match writer {
             Writer::Known { last: write, .. } | Writer::Variable(write) if is_parameter(sources, write) => {
                 // The parameters of a function have no line of their own.
-                let steps = self.recorded.trace(write.turn).map(|trace| Steps::new(sources, trace));
+                let steps = self.trace(write.turn).map(|trace| self.steps(trace));
                 let call = steps.and_then(|steps| {
                     let (statement, _) = steps.calling_statement(steps.position_of(write.order)?)?;
                     Some(Execution::of(&steps, Spot::of(statement)))
@@ -180,7 +170,7 @@ impl<'e, 'r> Explainer<'e, 'r> {
             Writer::Variable(write) => inexact("is in a variable that was set here, and may have changed since", write),
             Writer::Collection(write) => inexact("is in a collection that last changed as a whole here", write),
             Writer::Unchecked(write) => {
-                self.recorded.check_again(write.turn, reader.turn());
+                self.check_again(write.turn, reader.turn());
                 inexact(UNCHECKED, write)
             }
             Writer::Unknown => Provenance::new(UNTRACED, None),

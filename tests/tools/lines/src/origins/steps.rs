@@ -47,14 +47,10 @@ impl Spot {
 }
 
 impl<'r> Steps<'r> {
-    pub(crate) fn new(sources: &'r Sources, trace: &'r Trace) -> Self {
-        Self::joined(sources, &[trace]).expect("there is a trace")
-    }
-
-    /// Returns `None` if there are no `traces`.
-    pub(crate) fn joined(sources: &'r Sources, traces: &[&'r Trace]) -> Option<Self> {
+    /// There must be at least one of the `traces`.
+    pub(crate) fn new(sources: &'r Sources, traces: &[&'r Trace]) -> Self {
         let (hits, turns, call_of, calls) = Default::default();
-        let mut steps = Self { sources, trace: traces.last()?, hits, turns, call_of, calls };
+        let mut steps = Self { sources, trace: traces[traces.len() - 1], hits, turns, call_of, calls };
         let mut current = None;
         for trace in traces {
             steps.turns.push((steps.hits.len(), trace.turn));
@@ -72,7 +68,7 @@ impl<'r> Steps<'r> {
                 }
             }
         }
-        Some(steps)
+        steps
     }
 
     pub(crate) fn turn(&self) -> Turn {
@@ -197,15 +193,11 @@ impl<'r> Steps<'r> {
     pub(crate) fn is_unfinished_statement(&self, hit: usize) -> bool {
         let last = self.hits.len() - 1;
         let mut open = std::iter::successors(Some(self.call_of[last]), |call| self.calls[*call].caller);
-        let is_step = matches!(self.probe(hit).kind, Kind::Step { .. });
-        is_step && open.any(|call| call == self.call_of[hit]) && self.end_of_statement(hit) == self.hits.len()
+        self.is_step(hit) && open.any(|call| call == self.call_of[hit]) && self.end_of_statement(hit) == self.hits.len()
     }
 
     pub(super) fn statement_around(&self, hit: usize, code: &Range<usize>) -> Option<usize> {
-        self.earlier_in_call(hit).find(|earlier| {
-            let Probe { kind, code: own, .. } = self.probe(*earlier);
-            matches!(kind, Kind::Step { .. }) && own.start <= code.start && code.end <= own.end
-        })
+        self.earlier_in_call(hit).find(|earlier| self.is_step(*earlier) && encloses(&self.probe(*earlier).code, code))
     }
 
     /// Returns `hit` and the earlier hits of its call, the latest first.

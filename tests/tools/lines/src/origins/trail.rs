@@ -4,7 +4,6 @@
 //! At each point, the value is the part of one expression that a *path* names. Reading a field or matching a pattern makes
 //! that path longer, and a literal makes it shorter. The source is the earliest expression with the shortest path.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use plumbing::listing_request::{Carrier, Source, Turn};
@@ -46,11 +45,9 @@ pub(super) enum End<'r> {
     Within(Rc<Steps<'r>>, Spot),
 }
 
-/// Follows values. It asks `recorded` for the turn of each sender.
-pub(super) struct Trails<'t, 'r> {
+/// The state of the search for one value. It asks `recorded` for the turn of each sender.
+pub(super) struct Trail<'t, 'r> {
     recorded: &'t Recorded<'r>,
-    /// Each turn, joined with those before it in its thread.
-    histories: BTreeMap<Turn, Rc<Steps<'r>>>,
     /// The members that lead to the current value, innermost first.
     path: Vec<Member>,
     /// The RPC or the disk through which the value has come, or else the latest channel or spawn.
@@ -58,21 +55,20 @@ pub(super) struct Trails<'t, 'r> {
     steps_left: usize,
 }
 
-impl<'t, 'r> Trails<'t, 'r> {
+impl<'t, 'r> Trail<'t, 'r> {
     pub(super) fn new(recorded: &'t Recorded<'r>) -> Self {
-        Self { recorded, histories: BTreeMap::new(), path: Vec::new(), carrier: None, steps_left: 0 }
+        Self { recorded, path: Vec::new(), carrier: None, steps_left: STEPS_MAX }
     }
 
-    /// Begins a new trail, and returns the expression of `spot`.
-    pub(super) fn begin(&mut self, steps: &Steps<'r>, spot: Spot) -> Option<Site<'r>> {
-        (self.path, self.carrier, self.steps_left) = (Vec::new(), None, STEPS_MAX);
-        let history = self.history(steps.turn())?;
+    /// Returns the expression of `spot`.
+    pub(super) fn begin(&self, steps: &Steps<'r>, spot: Spot) -> Option<Site<'r>> {
+        let history = self.recorded.history(steps.turn())?;
         let hit = history.position_of(steps.hits[spot.hit].order)?;
         Some(Site { call: history.call_of(hit), end: hit + 1, code: steps.code(spot), steps: history })
     }
 
     /// Follows the value that is read or bound at `spot`.
-    pub(super) fn follow(&mut self, steps: &Steps<'r>, spot: Spot) -> Option<End<'r>> {
+    pub(super) fn follow(mut self, steps: &Steps<'r>, spot: Spot) -> Option<End<'r>> {
         let start = self.begin(steps, spot)?;
         let named = steps.named(spot)?;
         self.path.extend(steps.field_of_pattern(spot).cloned().map(Member::Field));
@@ -105,13 +101,6 @@ impl<'t, 'r> Trails<'t, 'r> {
             Some((_, site, carrier)) => Some(End::Sent(site.execution(), carrier)),
             None => self.carrier.filter(|it| *it != Carrier::Spawn).map(|carrier| End::Sent(None, carrier)),
         }
-    }
-
-    fn history(&mut self, turn: Turn) -> Option<Rc<Steps<'r>>> {
-        if !self.histories.contains_key(&turn) {
-            self.histories.insert(turn, Rc::new(Steps::joined(self.recorded.sources, &self.recorded.history(turn))?));
-        }
-        self.histories.get(&turn).cloned()
     }
 
     /// Returns the expression from which that of `site` takes the value.
@@ -233,7 +222,7 @@ impl<'t, 'r> Trails<'t, 'r> {
     /// Returns the statement that has spawned the thread of `site`.
     fn spawning(&mut self, site: &Site<'r>) -> Option<Site<'r>> {
         let spawn = self.recorded.spawn(site.steps.turn())?;
-        let spawner = Site::before(self.history(spawn.moment.turn)?, spawn.moment.event)?;
+        let spawner = Site::before(self.recorded.history(spawn.moment.turn)?, spawn.moment.event)?;
         self.carrier = self.carrier.or(Some(Carrier::Spawn));
         Some(spawner)
     }
@@ -245,11 +234,11 @@ impl<'t, 'r> Trails<'t, 'r> {
             (_, Carrier::Channel) => {}
             _ => return None, // A server that repeats a value from one message in another has chosen to do so.
         }
-        let sender = self.history(moment.turn).filter(|history| history.hits[0].event < moment.event);
+        let sender = self.recorded.history(moment.turn).filter(|history| history.hits[0].event < moment.event);
         let Some(sender) = sender else {
             // With `call_then`, a new thread sends the request before it runs any of the student's code.
             let spawn = self.recorded.spawn(moment.turn).filter(|_| matches!(carrier, Carrier::Request(_)))?.moment;
-            return Site::before(self.history(spawn.turn)?, spawn.event)?.argument_of(&[("call_then", 3)]);
+            return Site::before(self.recorded.history(spawn.turn)?, spawn.event)?.argument_of(&[("call_then", 3)]);
         };
         if let Some(result) = Site::returned_before(&sender, moment.event) {
             return matches!(carrier, Carrier::Reply(_)).then_some(result);

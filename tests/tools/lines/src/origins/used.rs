@@ -5,13 +5,13 @@ use std::ops::Range;
 
 use plumbing::listing_request::Turn;
 
-use super::reads::{Execution, Explainer, Read};
+use super::reads::{Execution, Read};
 use super::steps::{Spot, Steps};
 use crate::recorded::Recorded;
 
 /// The values from outside the listed work, in the order in which they are added.
 pub(crate) struct Used<'u, 'r> {
-    explainer: Explainer<'u, 'r>,
+    recorded: &'u Recorded<'r>,
     /// The orders of the hits that are listed, for each turn.
     listed: Vec<(Turn, Range<u64>)>,
     visited: BTreeSet<(Turn, Spot)>,
@@ -20,7 +20,7 @@ pub(crate) struct Used<'u, 'r> {
 
 impl<'u, 'r> Used<'u, 'r> {
     pub(crate) fn new(recorded: &'u Recorded<'r>, listed: Vec<(Turn, Range<u64>)>) -> Self {
-        Self { explainer: Explainer::new(recorded), listed, visited: BTreeSet::new(), values: Vec::new() }
+        Self { recorded, listed, visited: BTreeSet::new(), values: Vec::new() }
     }
 
     /// Adds the values that `root` depends on, the nearest first.
@@ -29,7 +29,7 @@ impl<'u, 'r> Used<'u, 'r> {
             if !self.visited.insert((steps.turn(), spot)) {
                 return false;
             }
-            let Some(read) = self.explainer.read(steps, spot) else { return true };
+            let Some(read) = self.recorded.read(steps, spot) else { return true };
             let target = read.provenance.target;
             if target.is_some_and(|target| self.is_listed(target)) {
                 return true;

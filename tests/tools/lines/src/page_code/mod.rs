@@ -29,8 +29,6 @@ use probed::protocol::Search;
 use serde_json::Value;
 
 use crate::listing::{Lister, settle_with};
-use crate::origins::reads::Explainer;
-use crate::origins::steps::Steps;
 use crate::replay::Replay;
 use crate::source::Sources;
 
@@ -69,7 +67,7 @@ pub(crate) fn code(
     let whole = replays.record(&BTreeSet::new(), Search::Latest(hits_max, end))?;
     turns.extend(whole.latest.iter());
     settle_with(request, sources, replays, turns, |lister| {
-        let recorded = lister.recorded();
+        let recorded = lister.recorded;
         let code = packing::pack(recorded, lister.outline().as_ref(), page, &whole);
         // The last turns of a long run have writers too, but following those would never end.
         recorded.forget_missing();
@@ -80,12 +78,11 @@ pub(crate) fn code(
 /// Returns the turns that the replay has kept, and those that have written the values of the cited turns. Also
 /// returns the time at which the last of them ends.
 fn cited_turns_and_writers(lister: &Lister<'_, '_>) -> (BTreeSet<Turn>, Duration) {
-    let recorded = lister.recorded();
-    let mut explainer = Explainer::new(recorded);
+    let recorded = lister.recorded;
     let mut turns = BTreeSet::from_iter(recorded.recording.traces.iter().map(|trace| trace.turn));
     let cited = lister.outline().map(|outline| outline.turns).unwrap_or_default();
     for trace in cited.into_iter().filter_map(|turn| recorded.trace(turn)) {
-        let reads = explainer.reads(&Steps::new(recorded.sources, trace));
+        let reads = recorded.reads(&recorded.steps(trace));
         let targets = reads.iter().flat_map(|(_, read)| [read.provenance.target, read.rewrite]).flatten();
         turns.extend(targets.map(|target| target.turn));
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::rc::Rc;
 use std::time::Duration;
 
 use crate::listing::outline::{Outline, all_rows};
@@ -12,7 +13,7 @@ use crate::recorded::Recorded;
 
 /// A turn with its rows. It has none if it only returns from a function.
 pub(super) struct Listed<'r> {
-    pub(super) steps: Steps<'r>,
+    pub(super) steps: Rc<Steps<'r>>,
     pub(super) rows: Vec<Row>,
     /// The number of its first row.
     pub(super) first_row: usize,
@@ -32,7 +33,7 @@ impl<'r> Rows<'r> {
         let mut all = Self { turns: Vec::new(), numbers: BTreeMap::new() };
         let mut first_row = 0;
         for trace in traces {
-            let (turn, steps) = (trace.turn, Steps::new(recorded.sources, trace));
+            let (turn, steps) = (trace.turn, recorded.steps(trace));
             let decisive = outline.filter(|outline| outline.start.turn == turn);
             let rows = all_rows(&steps, decisive.map_or(&[], |outline| &outline.rows));
             for (number, row) in (first_row..).zip(&rows) {

@@ -12,7 +12,7 @@ use super::rows::{Listed, Rows};
 use super::writes::Writes;
 use crate::layout::seconds;
 use crate::notes::Length;
-use crate::origins::reads::{Execution, Explainer, Read};
+use crate::origins::reads::{Execution, Read};
 use crate::origins::steps::{Spot, Steps};
 use crate::probe::Role;
 use crate::recorded::Recorded;
@@ -29,7 +29,7 @@ pub(super) type OfRow = (Vec<Value>, usize);
 pub(super) struct Values<'v, 'r> {
     sources: &'r Sources,
     rows: &'v Rows<'r>,
-    explainer: Explainer<'v, 'r>,
+    recorded: &'v Recorded<'r>,
     pub(super) writes: Writes,
     pub(super) texts: Pool,
     /// Each value's text, followed by the key and the position of each of its parts.
@@ -42,12 +42,12 @@ pub(super) struct Values<'v, 'r> {
 impl<'v, 'r> Values<'v, 'r> {
     pub(super) fn new(recorded: &'v Recorded<'r>, rows: &'v Rows<'r>) -> Self {
         let sources = recorded.sources;
-        let (mut explainer, mut texts) = (Explainer::new(recorded), Pool::default());
-        let writes = Writes::new(rows, &mut explainer, &mut texts);
+        let mut texts = Pool::default();
+        let writes = Writes::new(rows, recorded, &mut texts);
         let starts = |text: &str| [0].into_iter().chain(text.match_indices('\n').map(|(end, _)| end + 1)).collect();
         let line_starts = sources.0.iter().map(|file| starts(&file.text)).collect();
         let (trees, known_trees) = Default::default();
-        Self { sources, rows, explainer, writes, texts, trees, known_trees, line_starts }
+        Self { sources, rows, recorded, writes, texts, trees, known_trees, line_starts }
     }
 
     /// Returns the values of each row of `listed` that has any.
@@ -55,7 +55,7 @@ impl<'v, 'r> Values<'v, 'r> {
         let steps = &listed.steps;
         let mut by_row = BTreeMap::<usize, OfRow>::new();
         for spot in (0..steps.hits.len()).flat_map(|hit| steps.spots(hit)) {
-            let read = self.explainer.read(steps, spot);
+            let read = self.recorded.read(steps, spot);
             let value = read.and_then(|read| self.read(listed, spot, read)).or_else(|| self.result(listed, spot));
             let Some((row, value)) = value else { continue };
             let (known, omitted) = by_row.entry(row).or_default();

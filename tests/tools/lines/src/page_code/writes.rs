@@ -9,16 +9,16 @@ use super::pool::Pool;
 use super::rows::Rows;
 use crate::field::description;
 use crate::notes::Length;
-use crate::origins::reads::Explainer;
 use crate::origins::steps::{Spot, Steps};
 use crate::probe::Role;
+use crate::recorded::Recorded;
 use crate::source::Sources;
 
 /// For each field, pairs of a row and the position of a text that describes its write.
 pub(super) struct Writes(Vec<(FieldName, Vec<usize>)>);
 
 impl Writes {
-    pub(super) fn new<'r>(rows: &Rows<'r>, explainer: &mut Explainer<'_, 'r>, texts: &mut Pool) -> Self {
+    pub(super) fn new<'r>(rows: &Rows<'r>, recorded: &Recorded<'r>, texts: &mut Pool) -> Self {
         let mut all = Vec::new();
         for steps in rows.turns.iter().map(|listed| &listed.steps).filter(|steps| steps.turn().copy == 0) {
             for spot in (0..steps.hits.len()).flat_map(|hit| steps.spots(hit)) {
@@ -37,7 +37,7 @@ impl Writes {
             let writes = fields.entry(field).or_default();
             let Some(row) = rows.of_spot(steps, spot).filter(|_| value.former != Former::Same) else { continue };
             let is_doubtful = matches!(steps.role(spot.hit), Some(Role::Changed(_))) && value.former == Former::Unknown;
-            let element = if is_literal(steps, spot) { None } else { explainer.element_of(steps, spot) };
+            let element = if is_literal(steps, spot) { None } else { recorded.element_of(steps, spot) };
             let element = element.map(|element| element.replace('`', ""));
             writes.extend([row, texts.number_of(description(value, is_doubtful, element, Length::Brief))]);
         }

@@ -35,3 +35,8 @@ fn a_stub_is_named_if_it_has_run_in_any_turn() {
     listing.has(&["use none of their parameters", "fn save(", "Ok(())", "fn restore(", "return None;"]);
     failure("unwoken", "while state.commit < 40").lacks("fn save(");
 }
+
+#[test]
+fn stubs_beyond_the_third_are_counted() {
+    failure("stubs", "guard.term = 60").has(&["fn restore(", "and 2 more"]);
+}

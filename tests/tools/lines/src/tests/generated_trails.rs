@@ -9,8 +9,6 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use super::program::Program;
-use crate::origins::reads::Explainer;
-use crate::origins::steps::Steps;
 use crate::recorded::settle;
 use crate::replay::Replay;
 
@@ -198,11 +196,10 @@ fn a_value_is_followed_to_its_own_source_and_never_to_an_equal_one() {
 
     let plan = (BTreeSet::from_iter(turns), Search::Nothing);
     let found = settle((&run.request, &program.sources), &mut replays, plan, |recorded| {
-        let mut explainer = Explainer::new(recorded);
         let mut found = BTreeMap::new();
         for trace in &recorded.recording.traces {
-            let steps = Steps::new(&program.sources, trace);
-            let own = explainer.reads(&steps).into_iter();
+            let steps = recorded.steps(trace);
+            let own = recorded.reads(&steps).into_iter();
             found.extend(own.map(|(spot, read)| (steps.line(spot), read.provenance.target.map(|target| target.line))));
         }
         found

@@ -41,6 +41,7 @@ pub fn run(name: &str) {
         "crash" => crash,
         "closure" => named_closure,
         "helpers" => with_helpers,
+        "stubs" => many_stubs,
         "relay" => relay,
         "many" => many_values,
         "patterns" => patterns,
@@ -586,4 +587,16 @@ fn unusual() {
     counts[0] = second;
     mem::swap(&mut state.term, &mut state.commit);
     keep((is_path, state.log.drain(..).count()));
+}
+
+impl Counter {
+    fn encode(&self) {}
+
+    fn decode(&mut self, _bytes: &[u8]) {}
+}
+
+fn many_stubs() {
+    with_helpers();
+    Counter::default().encode();
+    Counter::default().decode(&[]);
 }
