@@ -289,6 +289,8 @@ pub struct Value {
     pub field: Option<FieldName>,
     /// True if the hit has set it, or may have changed it.
     pub is_written: bool,
+    /// True if it can change through any of its handles, as an atomic can.
+    pub is_shared: bool,
 }
 
 /// A named field of one of the student's types.

@@ -25,6 +25,8 @@ pub(crate) struct Type {
     pub(crate) is_pointer: bool,
     /// True for a lock, a channel, an iterator, and anything that contains one.
     pub(crate) is_handle: bool,
+    /// True for an atomic, a cell, and anything that contains one.
+    pub(crate) is_shared: bool,
     /// True for an integer or a boolean.
     pub(crate) is_plain: bool,
     /// True if formatting the type may run `Debug` code that the student has written.
@@ -70,6 +72,7 @@ impl Type {
         }
         let is_handwritten = |it: &TypeDefinition| !it.is_alias && it.derives.iter().all(|name| name != "Debug");
         let has_own_debug = definitions.iter().any(|it| contents.contains(&*it.name) && is_handwritten(it));
+        let is_shared = contents.iter().any(|name| name.starts_with("Atomic") || name.ends_with("Cell"));
         contents.remove(last_segment(head_of(whole.trim_start_matches("&mut "))));
         Self {
             path,
@@ -77,6 +80,7 @@ impl Type {
             definition: definitions.iter().enumerate().find(|(_, it)| is_meant(it)),
             is_pointer: target != whole,
             is_handle: paths_in(whole).filter(|path| is_of_library(path)).any(is_handle),
+            is_shared,
             is_plain: PLAIN.contains(&whole.trim_start_matches('&').trim_start_matches("mut ")),
             has_own_debug,
             is_container: is_of_library(whole) && CONTAINERS.contains(&last_segment(head_of(whole))),

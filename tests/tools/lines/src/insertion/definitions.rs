@@ -1,7 +1,7 @@
 //! Describes the types that a file defines, as far as the listener needs to know them.
 
 use probed::protocol::TypeDefinition;
-use proc_macro2::{TokenStream, TokenTree};
+use proc_macro2::TokenStream;
 use syn::visit::Visit;
 use syn::{Ident, Item};
 
@@ -25,7 +25,7 @@ pub(super) fn of(item: &Item) -> Option<TypeDefinition> {
     // `cfg_attr` may derive a trait too.
     let mut derives = Vec::new();
     for list in attributes.iter().filter_map(|attribute| attribute.meta.require_list().ok()) {
-        add_words(list.tokens.clone(), &mut derives);
+        derives.extend(words_of(&list.tokens));
     }
     Some(TypeDefinition {
         owner: String::new(),
@@ -36,12 +36,9 @@ pub(super) fn of(item: &Item) -> Option<TypeDefinition> {
     })
 }
 
-pub(super) fn add_words(tokens: TokenStream, words: &mut Vec<String>) {
-    for token in tokens {
-        match token {
-            TokenTree::Ident(word) => words.push(word.to_string()),
-            TokenTree::Group(group) => add_words(group.stream(), words),
-            TokenTree::Punct(_) | TokenTree::Literal(_) => {}
-        }
-    }
+/// Returns the words of `tokens`, including those inside strings.
+pub(super) fn words_of(tokens: &TokenStream) -> Vec<String> {
+    let text = tokens.to_string();
+    let words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }

@@ -241,7 +241,8 @@ pub(super) fn ignores_parameters(signature: &syn::Signature, body: &syn::Block) 
         }
 
         fn visit_macro(&mut self, call: &syn::Macro) {
-            super::definitions::add_words(call.tokens.clone(), &mut self.0);
+            // A format string can name a variable too.
+            self.0.extend(super::definitions::words_of(&call.tokens));
         }
     }
     let (mut parameters, mut used) = (Words::default(), Words::default());

@@ -101,7 +101,9 @@ impl<'r> Recorded<'r> {
         let text = steps.text(spot)?;
         let writer = steps.writer(spot);
         let provenance = match steps.role(spot.hit)? {
-            Role::Inputs if steps.is_written(spot) => self.writer(steps, writer),
+            Role::Inputs if steps.is_written(spot) || steps.hits[spot.hit].values[spot.value].is_shared => {
+                self.writer(steps, writer)
+            }
             Role::Inputs => self.follow(steps, spot).unwrap_or_else(|| self.writer(steps, writer)),
             // A variable that is set right after an event may be what that event has delivered.
             Role::Locals if spot.hit == 0 || steps.hits[spot.hit - 1].event != steps.hits[spot.hit].event => {
@@ -123,11 +125,14 @@ impl<'r> Recorded<'r> {
     fn follow(&self, steps: &Steps<'r>, spot: Spot) -> Option<Provenance> {
         let (target, carrier) = match Trail::new(self).follow(steps, spot)? {
             End::Sent(target, carrier) => (target, carrier),
-            End::Within(..) if matches!(steps.writer(spot), Writer::Known { .. }) => return None,
-            End::Within(steps, whole) => {
+            End::Within { .. } if matches!(steps.writer(spot), Writer::Known { .. }) => return None,
+            End::Within { steps, whole, is_in_element } => {
                 let of_whole = self.writer(&steps, steps.writer(whole));
                 let predicate = format!("is in `{}`, which {}", steps.named(whole)?.label, of_whole.predicate);
-                return Some(Provenance { predicate, ..of_whole });
+                // A change of a collection may concern only its other elements.
+                let is_inexact =
+                    of_whole.is_inexact || is_in_element && !is_assigned(steps.sources, steps.writer(whole));
+                return Some(Provenance { predicate, is_inexact, ..of_whole });
             }
         };
         let remark = if target.is_none() { ", but the line that sent it is not known" } else { "" };
@@ -176,6 +181,14 @@ impl<'r> Recorded<'r> {
             Writer::Unknown => Provenance::new(UNTRACED, None),
         }
     }
+}
+
+/// Returns true if `writer` has replaced all of its place.
+fn is_assigned(sources: &Sources, writer: Writer) -> bool {
+    writer.point().is_some_and(|write| {
+        let is_call = matches!(sources.probe(write.probe).values(), Some((Role::Changed(_), _)));
+        !is_call && sources.written(write).is_some_and(|named| named.place.part == Part::Whole)
+    })
 }
 
 fn is_parameter(sources: &Sources, write: Point) -> bool {

@@ -41,8 +41,8 @@ const CALLING: [&str; 2] = ["call", "call_timeout"];
 pub(super) enum End<'r> {
     /// This line has computed the value, or a message that contains it, and the value has traveled since.
     Sent(Option<Execution>, Carrier),
-    /// The value is a part of the one that is read at this spot.
-    Within(Rc<Steps<'r>>, Spot),
+    /// The value is a part of the one that is read at the spot `whole`.
+    Within { steps: Rc<Steps<'r>>, whole: Spot, is_in_element: bool },
 }
 
 /// The state of the search for one value. It asks `recorded` for the turn of each sender.
@@ -88,8 +88,9 @@ impl<'t, 'r> Trail<'t, 'r> {
                     best = Some((self.path.len(), site.clone(), carrier));
                     copy = if site.is_copy() { best.clone() } else { copy };
                 }
-                None if let Some(read) = site.written_read() => {
-                    return (!self.path.is_empty()).then_some(End::Within(site.steps, read));
+                None if let Some(whole) = site.written_read() => {
+                    let is_in_element = self.path.iter().any(|member| matches!(member, Member::Element(_)));
+                    return (!self.path.is_empty()).then_some(End::Within { steps: site.steps, whole, is_in_element });
                 }
                 // A variable that copies a field is explained by its own line, which names that field.
                 None if named.place.fields.is_empty() && matches!(site.form(), Some(Form::Part(..))) => return None,

@@ -40,3 +40,8 @@ fn a_stub_is_named_if_it_has_run_in_any_turn() {
 fn stubs_beyond_the_third_are_counted() {
     failure("stubs", "guard.term = 60").has(&["fn restore(", "and 2 more"]);
 }
+
+#[test]
+fn a_parameter_in_a_format_string_is_used() {
+    failure("formatted", "peer_name(74)").lacks("use none of their parameters");
+}

@@ -132,3 +132,15 @@ fn a_mark_before_the_reported_input_of_its_turn_is_listed_with_its_own_lines() {
     let listing = run.ask(Question::Failure(choice)).marks("urgent job");
     listing.has(&["25 < 26: yes", "if is_urgent", "urgent job"]).lacks("26 < 26").lacks("  .. ");
 }
+
+#[test]
+fn the_write_of_one_element_is_not_called_the_source_of_another() {
+    SAMPLE.run("iterated").at("*stored + 72").has(&["*stored = 0", "it is in `counted.log`, which"]);
+}
+
+#[test]
+fn an_atomic_is_not_linked_to_its_initial_value() {
+    let mut run = SAMPLE.run("atomic");
+    run.request.is_verbose = true;
+    run.at("if is_done.load").has(&["is_done = true"]).lacks("AtomicBool::new");
+}

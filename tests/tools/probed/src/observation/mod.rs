@@ -111,7 +111,13 @@ impl Observer {
             _ => Vec::new(),
         };
         let kept = observed.into_iter().filter(|_| visit.is_kept);
-        kept.map(|(site, value)| Value { text: site.text.shown(), field: site.field_name(), ..value }).collect()
+        kept.map(|(site, value)| Value {
+            text: site.text.shown(),
+            field: site.field_name(),
+            is_shared: site.kind.is_shared,
+            ..value
+        })
+        .collect()
     }
 
     fn read(&mut self, visit: Visit, places: &'static [Place], values: Values<'_>) -> Vec<(Site, Value)> {

@@ -8,6 +8,7 @@ use std::mem;
 use labrpc::{Network, Service};
 use labsim::channel::{Receiver, bounded, unbounded};
 use labsim::node::Node;
+use labsim::sync::atomic::{AtomicBool, Ordering};
 use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::thread;
 use labsim::time::{Duration, Instant};
@@ -42,6 +43,9 @@ pub fn run(name: &str) {
         "closure" => named_closure,
         "helpers" => with_helpers,
         "stubs" => many_stubs,
+        "iterated" => iterated_element,
+        "atomic" => shared_atomic,
+        "formatted" => formatted_parameter,
         "relay" => relay,
         "many" => many_values,
         "patterns" => patterns,
@@ -599,4 +603,37 @@ fn many_stubs() {
     with_helpers();
     Counter::default().encode();
     Counter::default().decode(&[]);
+}
+
+fn iterated_element() {
+    let shared = new_state();
+    let mut filled = shared.lock();
+    filled.log = vec![0; 2];
+    filled.log[0] = 71;
+    drop(filled);
+    in_thread("counter", move || {
+        let counted = shared.lock();
+        for stored in counted.log.iter().skip(1) {
+            keep(*stored + 72);
+        }
+    });
+}
+
+fn shared_atomic() {
+    let is_done = Arc::new(AtomicBool::new(false));
+    let setter = Arc::clone(&is_done);
+    in_thread("setter", move || setter.store(true, Ordering::SeqCst));
+    in_thread("getter", move || {
+        if is_done.load(Ordering::SeqCst) {
+            thread::sleep(MILLISECOND);
+        }
+    });
+}
+
+fn formatted_parameter() {
+    fn peer_name(id: usize) -> String {
+        format!("peer{id}")
+    }
+    let named = peer_name(74);
+    keep(named);
 }
