@@ -151,6 +151,9 @@ fn a_scripted_test_has_no_verdict_without_its_fault() {
     let replayed = lab.run(&format!("run {}", saved_run(&output))).prints(&["no verdict"]);
     assert!(!replayed.stdout.contains("passed"), "{}", replayed.stdout);
     assert_eq!(lab.run(&format!("replay {} --ndjson -", saved_run(&output))).json()[0]["verdict"], "unknown");
+    assert_eq!(lab.run(&format!("run {} --json", saved_run(&output))).json()[0]["verdict"], "unknown");
+    lab.run(&format!("replay {} --ndjson events.ndjson", saved_run(&output)));
+    lab.run("diff events.ndjson 1").prints(&["A: events.ndjson has no verdict\n"]);
 
     // Removing something else from that run does not give it a verdict.
     let switch = first_with(&lab, saved_run(&output), "threads", " is preempted (");
@@ -179,6 +182,7 @@ fn the_latest_outage_before_the_call_is_omitted() {
         ("isolate B", "connect B", "(cut link)", "the cut of the link"),
         ("crash B", "restart B", "(server down)", "the crash of"),
         ("hold from A to B", "release", "", "the hold of the link"),
+        ("pause B for 120ms", "wait 1ms", "", "the pause of"),
     ] {
         let outage = format!("{fault}\nwait 120ms\n{repair}\n");
         let steps = format!("wait for a leader as A\nname a follower B\nwait 50ms\n{outage}wait 1s\n{outage}wait 1s\n");

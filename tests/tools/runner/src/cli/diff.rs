@@ -21,6 +21,7 @@ use story::events::read_ndjson;
 const USAGE: &str = "specify two runs, as in `cargo lab diff reelection_2a 3 4`, `cargo lab diff a.run 17` or \
                      `cargo lab diff a.run b.ndjson`";
 
+const NO_VERDICT: &str = "has no verdict";
 pub(super) const IDENTICAL: &str = "the runs have identical events\n";
 
 /// Show where two runs diverge. Exits with 0 if they are identical, or 1 if they differ.
@@ -129,7 +130,10 @@ impl Side {
             eprintln!("note: {word} is compared only up to {why}");
         }
         let test = recorded.header.get("test").and_then(|test| test.as_str()).unwrap_or_default().to_owned();
-        let title = format!("{word} {}", passes_or_fails(recorded.finding().as_ref()));
+        let title = match recorded.header.get("verdict") {
+            Some(verdict) if verdict == "unknown" => format!("{word} {NO_VERDICT}"),
+            _ => format!("{word} {}", passes_or_fails(recorded.finding().as_ref())),
+        };
         let mut record = recorded.record;
         // Both sides are cut to the same length, so only the events that are missing before the end count as dropped.
         record.dropped = record.events.last().map_or(0, |last| last.number - record.events.len() as u64);
@@ -154,8 +158,8 @@ impl Side {
 pub(super) fn verdict(report: &Report) -> String {
     let run = &report.run;
     match (&run.outcome, run.warnings.first()) {
-        _ if report.lacks_fault_of_test() => "has no verdict".to_owned(),
-        (Outcome::Excused(_) | Outcome::Unknown(_), _) => "has no verdict".to_owned(),
+        _ if report.lacks_fault_of_test() => NO_VERDICT.to_owned(),
+        (Outcome::Excused(_) | Outcome::Unknown(_), _) => NO_VERDICT.to_owned(),
         (Outcome::Passed, Some(warning)) => {
             format!("passes with warnings; use --strict={} to stop at the first one", warning.definition())
         }

@@ -183,7 +183,7 @@ impl SelectedRun {
     pub(super) fn trace_of(&self, run: &Run) -> Result<Trace, String> {
         let (again, traced) = self.traced(None, false);
         let trace = traced.map(|(_, trace)| trace).filter(|_| again.run.is_same_as(run));
-        trace.ok_or_else(|| format!("the run did not repeat; see `cargo lab run {} --twice`", self.job))
+        trace.ok_or_else(|| format!("the run did not repeat; see `cargo lab run {} --check-determinism`", self.job))
     }
 
     fn report_of(&self, run: Run) -> Report {

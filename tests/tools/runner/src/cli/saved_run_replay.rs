@@ -108,7 +108,7 @@ pub(super) fn run_files(
         Ok((run.job, saved))
     };
     let say = |result: Report| {
-        print(&if json { RunSummary::from(&result.run).json() + "\n" } else { text(&result, style) });
+        print(&if json { RunSummary::of_replay(&result).json() + "\n" } else { text(&result, style) });
         if json && result.run.failure().is_none() {
             eprint!("{}", report::file_verdict(&result));
         } else if json && let Some(note) = report::recurrence(&result) {

@@ -24,7 +24,7 @@ pub(super) enum Removed {
     Loss,
     /// The second copy of the request
     Duplicate,
-    /// A hold of its link, or else the longest delay that the network adds
+    /// A hold of its link or a pause of its server, or else the longest delay that the network adds
     Delay,
 }
 

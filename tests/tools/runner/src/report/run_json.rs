@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::run::{Continuation, Outcome, Run};
+use crate::run::{Continuation, Outcome, Report, Run};
 use crate::units::micros;
 use grading::check::{Class, Code, Finding, Harm, Kind, ResourceUsage, Rule};
 use grading::watch::Goal;
@@ -25,7 +25,7 @@ pub(crate) enum Verdict {
     Pass,
     /// A check failed, or the program panicked, hung or died.
     Fail,
-    /// The run has no verdict, because the host machine did not let it finish.
+    /// The run has no verdict, because the host machine did not let it finish, or it omits a fault that its test needs.
     Unknown,
 }
 
@@ -162,6 +162,17 @@ impl WarningLine {
 }
 
 impl RunSummary {
+    /// Summarizes the replay of a saved run.
+    pub(crate) fn of_replay(report: &Report) -> Self {
+        let summary = Self::from(&report.run);
+        let has_timed_out = report.saved.as_ref().is_some_and(|saved| saved.lacks_verdict(&report.run));
+        if has_timed_out || report.lacks_fault_of_test() {
+            Self { verdict: Verdict::Unknown, ..summary }
+        } else {
+            summary
+        }
+    }
+
     /// Returns the class of the finding that failed the run, or `None` if the run did not fail. Results from earlier
     /// releases do not store a class. For them, it is `Safety` if every finding code with the run's rule and kind has
     /// that class, and `Failure` otherwise.

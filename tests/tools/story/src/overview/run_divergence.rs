@@ -53,7 +53,7 @@ pub fn diff(runs: [&Record; 2]) -> Option<String> {
     Some(match first_change(runs, [one, other]) {
         Some(change) if numbers(change) == numbers(first) => text,
         Some(change) => text + heading + &lines(change, "nothing more"),
-        None => text + "no server's recorded state differs before one of the runs ends\n",
+        None => text + "apart from messages and timing, each server behaves the same until one of the runs ends\n",
     })
 }
 

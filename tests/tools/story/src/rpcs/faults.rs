@@ -12,13 +12,13 @@ use raft_interface::ServerId;
 
 use super::stages::missing_call;
 use super::{Rpc, Rpcs};
-use crate::events::What::{Crash, Deliver, Diversion, Duplicate, Link, Loss, NoReply, Send};
+use crate::events::What::{Crash, Deliver, Diversion, Duplicate, Link, Loss, NoReply, Pause, Resume, Send};
 use crate::events::descriptions::{millis, seconds};
 use crate::events::{Event, LossCause, Trace};
 
 /// The most decisions that are suspected of one fault. Each costs a run.
 const SUSPECTS_MAX: usize = 6;
-/// The longest time from the decision to cut or hold a link or to crash a server until that happens.
+/// The longest time from the decision to cut or hold a link, or to crash or pause a server, until that happens.
 const OUTAGE_LAG_MAX: Duration = Duration::from_millis(1);
 
 /// What can happen to a call, in the order of importance.
@@ -62,6 +62,7 @@ enum Outage {
     Cut { from: ServerId, to: ServerId },
     Hold { from: ServerId, to: ServerId },
     Crash(ServerId),
+    Pause(ServerId),
 }
 
 impl Outage {
@@ -69,7 +70,7 @@ impl Outage {
         match (self, &event.what) {
             (Self::Cut { .. }, &Link { from, to, is_cut: true, .. }) => self == Self::Cut { from, to },
             (Self::Hold { .. }, &Link { from, to, is_held: Some(true), .. }) => self == Self::Hold { from, to },
-            (Self::Crash(server), Crash) => event.node == Some(server),
+            (Self::Crash(server), Crash) | (Self::Pause(server), Pause) => event.node == Some(server),
             _ => false,
         }
     }
@@ -110,7 +111,7 @@ impl CallFault<'_> {
     }
 }
 
-/// Lists the faults of the call with this number: losses, then duplicates, and then holds and delays, the longest first.
+/// Lists the faults of the call with this number: losses, then duplicates, holds, pauses, and then delays, the longest first.
 ///
 /// # Errors
 ///
@@ -123,13 +124,14 @@ pub fn faults_of_call<'a>(
     let trace = Trace::new(record);
     let rpcs = Rpcs::new(&trace);
     let rpc = rpcs.by_number.get(&number).ok_or_else(|| missing_call(&rpcs, number))?;
-    let outages = outage_behind(&trace, rpc).into_iter().chain(holds_of(&trace, rpc));
+    let outages = outage_behind(&trace, rpc).into_iter().chain(holds_of(&trace, rpc)).chain(pauses_of(&trace, rpc));
     let mut faults = Vec::from_iter(outages.map(|(event, outage)| {
         let link = |from, to| format!("the link from {} to {}", trace.name(from), trace.name(to));
         let (kind, words) = match outage {
             Outage::Cut { from, to } => (FaultKind::Loss, format!("the cut of {}", link(from, to))),
             Outage::Hold { from, to } => (FaultKind::Delay, format!("the hold of {}", link(from, to))),
             Outage::Crash(server) => (FaultKind::Loss, format!("the crash of {}", trace.name(server))),
+            Outage::Pause(server) => (FaultKind::Delay, format!("the pause of {}", trace.name(server))),
         };
         let is_suspect = |it: &&TracedDecision| {
             it.decision.name.kind() == Kind::Fault
@@ -216,6 +218,17 @@ fn holds_of<'a>(trace: &'a Trace<'a>, rpc: &Rpc<'a>) -> Vec<(Event<'a>, Outage)>
         Some((outage.beginning(trace, send).or_else(later)?, outage))
     };
     rpc.events.iter().filter_map(hold_of).collect()
+}
+
+/// Returns the pauses of a call's caller and server that end while the call is under way, and their events.
+fn pauses_of<'a>(trace: &'a Trace<'a>, rpc: &Rpc<'a>) -> Vec<(Event<'a>, Outage)> {
+    let end = rpc.events.last().map_or(0, |last| last.number);
+    let during = trace.after(rpc.send).take_while(|event| event.number < end);
+    let pause_of = |resumption: Event<'a>| {
+        let server = resumption.node.filter(|node| [rpc.request.from, rpc.request.to].contains(node))?;
+        Some((Outage::Pause(server).beginning(trace, resumption)?, Outage::Pause(server)))
+    };
+    during.filter(is!(Resume)).filter_map(pause_of).collect()
 }
 
 /// Returns the decisions that the threads of a call take while its request or its reply is under way. `fault` is the

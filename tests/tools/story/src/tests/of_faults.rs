@@ -440,5 +440,8 @@ fn runs_that_differ_only_in_messages_are_not_said_to_behave_identically() {
         written.record()
     });
     let text = crate::overview::run_divergence::diff([&one, &other]).unwrap();
-    assert!(text.ends_with("no server's recorded state differs before one of the runs ends\n"), "{text}");
+    assert!(
+        text.ends_with("apart from messages and timing, each server behaves the same until one of the runs ends\n"),
+        "{text}"
+    );
 }
