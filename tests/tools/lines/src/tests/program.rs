@@ -19,8 +19,16 @@ use crate::source::{Source, Sources};
 const LIBRARIES: [&str; 6] = ["labsim", "labrpc", "plumbing", "probed", "serde_json", "story"];
 
 /// The program with the runs that most tests ask about.
-pub(super) static SAMPLE: LazyLock<Program> =
-    LazyLock::new(|| Program::new("sample", include_str!("programs/sample.rs")));
+pub(super) static SAMPLE: LazyLock<Program> = LazyLock::new(|| {
+    let text = concat!(
+        include_str!("programs/sample.rs"),
+        include_str!("programs/writes.rs"),
+        include_str!("programs/messages.rs"),
+        include_str!("programs/rows.rs"),
+        include_str!("programs/probes.rs"),
+    );
+    Program::new("sample", text)
+});
 
 pub(super) struct Program {
     pub(super) sources: Sources,
