@@ -40,7 +40,8 @@ pub(crate) struct Recorded<'r> {
 }
 
 /// Replays the run once or twice, so that `answer` has the turns that it asks for, and returns its last result. It starts
-/// with `turns`. A `search` for the first turn to list takes a replay of its own.
+/// with `turns`. A `search` for the first turn to list takes a replay of its own, because only the values that this
+/// turn reads can tell which other turns to keep.
 pub(crate) fn settle<T>(
     (request, sources): (&Request, &Sources),
     replays: &mut dyn Replay,

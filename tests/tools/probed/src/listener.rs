@@ -138,6 +138,9 @@ impl Listener {
         let copy = if position.is_nested { self.copies } else { 0 };
         let turn = Turn { copy, thread, waits, node: node.map(|node| node.0) };
         self.search(position, turn);
+        if self.plan.turns.is_empty() && matches!(self.plan.search, Search::Hit(_) | Search::Nothing) {
+            return; // Finding a turn needs no values.
+        }
 
         let has_variables = self.threads.contains(&(copy, thread));
         let is_in_plan = has_variables && self.plan.turns.contains(&turn);

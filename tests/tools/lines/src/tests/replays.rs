@@ -39,6 +39,13 @@ fn a_call_or_a_position_is_served_without_the_rest_of_the_run() {
 }
 
 #[test]
+fn a_long_value_at_a_position_is_checked_in_one_more_replay() {
+    let mut run = SAMPLE.run("long");
+    let position = run.at("state.log.len() + 4").row("state.log = [100000, .. 999 more, 1]", "grower");
+    assert_eq!(endings(&mut run, position), vec![Ending::SameSoFar; 3]);
+}
+
+#[test]
 fn a_failure_takes_one_whole_replay_and_at_most_one_more() {
     let mut run = SAMPLE.run("long");
     let turns = vec![run.turn_of("state.log.len() + 4", Relevance::Marked)];
