@@ -44,7 +44,7 @@ mod wrapper;
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use plumbing::listing_request::{Question, Request};
@@ -70,8 +70,7 @@ fn main() -> ExitCode {
 }
 
 fn answer() -> Result<ExitCode, String> {
-    let path = std::env::args_os().nth(1).ok_or("this program is internal; run `cargo lab why RUN --lines` instead")?;
-    let request = take_request(Path::new(&path))?;
+    let request = take_request()?;
     let _lock = lock(&request.folder)?;
     let mut sources = Sources::read(&request.root, &request.files)?;
     if let Question::Line(place, _) = &request.question {
@@ -103,12 +102,15 @@ fn text(request: &Request, sources: &Sources, replays: &mut dyn Replay) -> Resul
     }
 }
 
-/// Reads and deletes the file that `lab` has written.
-fn take_request(path: &Path) -> Result<Request, String> {
-    let bytes = fs::read(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-    let request = serde_json::from_slice(&bytes).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-    let _ = fs::remove_file(path);
-    Ok(request)
+/// Reads the arguments, which are `ROOT FILE [BUILD_OPTION..]`, and the file that `lab` has written. Deletes that file.
+fn take_request() -> Result<Request, String> {
+    let mut words = std::env::args_os().skip(1);
+    let paths = words.next().map(PathBuf::from).zip(words.next().map(PathBuf::from));
+    let (root, file) = paths.ok_or("this program is internal; run `cargo lab why RUN --lines` instead")?;
+    let request = probed::protocol::load(&file)?;
+    let _ = fs::remove_file(&file);
+    let build_options = words.map(|option| option.to_string_lossy().into_owned()).collect();
+    Ok(Request { root, folder: file.parent().unwrap_or(&file).to_owned(), build_options, ..request })
 }
 
 /// Waits until no other process uses the copy in `folder`. Some file systems have no locks, which is tolerated.

@@ -1,18 +1,22 @@
-//! Defines what `lab why` asks of the program that lists a student's lines. It is passed in a temporary JSON file.
+//! Defines what `lab why` asks of the program that lists a student's lines. It is passed in a temporary file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-/// A question about one run, with all that the record of that run can tell.
+/// A question about one run, with all that the record of that run can tell. The first three fields are not in the file,
+/// because they depend on the system. They are passed on the command line.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Request {
     /// The root of the workspace.
+    #[serde(skip)]
     pub root: PathBuf,
-    /// The folder for the copy and for temporary files.
+    /// The folder for the copy and for temporary files, such as this one.
+    #[serde(skip)]
     pub folder: PathBuf,
     /// The options of cargo with which `lab` was built.
+    #[serde(skip)]
     pub build_options: Vec<String>,
     /// The student's source files, relative to `root`.
     pub files: Vec<String>,

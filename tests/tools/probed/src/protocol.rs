@@ -465,7 +465,12 @@ pub(crate) fn store(path: &Path, value: &impl Serialize) -> Result<(), String> {
     fs::write(path, bytes).map_err(|error| format!("cannot write {}: {error}", path.display()))
 }
 
-pub(crate) fn load<T: DeserializeOwned>(path: &Path) -> Result<T, String> {
+/// Reads a file in the encoding of this module.
+///
+/// # Errors
+///
+/// If it cannot be read or decoded.
+pub fn load<T: DeserializeOwned>(path: &Path) -> Result<T, String> {
     let unreadable = |error: &dyn std::error::Error| format!("cannot read {}: {error}", path.display());
     let bytes = fs::read(path).map_err(|error| unreadable(&error))?;
     let decoded = bincode::serde::decode_from_slice(&bytes, bincode::config::standard());

@@ -264,12 +264,15 @@ fn command(arguments: &[String]) -> String {
 
 /// Builds the package `lines`, and lets it answer `request`.
 fn hand_over(request: &Request) -> Result<ExitCode, String> {
-    let file = request.folder.join(format!("request-{}.json", std::process::id()));
-    let json = serde_json::to_vec(request).map_err(|error| format!("cannot pass on the workspace's path: {error}"))?;
-    let written = std::fs::create_dir_all(&request.folder).and_then(|()| std::fs::write(&file, json));
+    let file = request.folder.join(format!("request-{}.bin", std::process::id()));
+    let bytes = bincode::serde::encode_to_vec(request, bincode::config::standard());
+    let bytes = bytes.map_err(|error| format!("cannot pass on the page's path: {error}"))?;
+    let written = std::fs::create_dir_all(&request.folder).and_then(|()| std::fs::write(&file, bytes));
     written.map_err(|error| format!("cannot write {}: {error}", file.display()))?;
     let quiet = (!std::io::stderr().is_terminal()).then_some("--quiet");
-    Program::LINES.run(cargo::command().arg("run").args(quiet), &request.root, &[file.into()]).map_err(cargo::unstarted)
+    let mut words = vec![request.root.clone().into(), file.into()];
+    words.extend(request.build_options.iter().map(Into::into));
+    Program::LINES.run(cargo::command().arg("run").args(quiet), &request.root, &words).map_err(cargo::unstarted)
 }
 
 fn identity(run: &Run) -> Identity {
