@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::shared_sort;
+
 /// The kind of a random event ("decision") that a replay can omit to shrink a failure, such as a lost message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -134,7 +136,7 @@ impl Kept {
 
     /// Returns a `Kept` that keeps every random event, and therefore reproduces the seed's original run.
     pub fn all() -> Self {
-        Self { kinds: Kind::all().collect(), ..Self::default() }
+        Self { kinds: shared_sort::collect(Kind::all()), ..Self::default() }
     }
 
     /// Returns true if the replay keeps the random event `name`.

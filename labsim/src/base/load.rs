@@ -16,6 +16,8 @@ use std::fs;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
+use crate::base::shared_sort;
+
 /// The panic message used when a run cannot start because the OS fails to create a thread.
 pub const REFUSED: &str = "failed to spawn an OS thread";
 
@@ -85,9 +87,10 @@ impl Load {
     /// reports no usage.
     fn sample(&mut self) -> Option<bool> {
         let now = self.read()?;
-        let before = std::mem::take(&mut self.threads);
-        let since = |(id, usage): (i32, Usage)| (id, usage.since(&before.get(&id).copied().unwrap_or_default()));
-        self.threads = now.into_iter().map(since).collect();
+        let before = std::mem::replace(&mut self.threads, now);
+        for (id, usage) in &mut self.threads {
+            *usage = usage.since(&before.get(id).copied().unwrap_or_default());
+        }
         Some(before.is_empty())
     }
 
@@ -116,7 +119,7 @@ impl Load {
             let usage = parse(&file("stat")?, &file("schedstat").unwrap_or_default())?;
             Some((thread.file_name().to_str()?.parse().ok()?, usage))
         };
-        Some(others.filter_map(read_usage).collect())
+        Some(shared_sort::collect(others.filter_map(read_usage)))
     }
 }
 

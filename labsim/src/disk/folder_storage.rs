@@ -320,7 +320,11 @@ pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, Ope
             bytes.ok_or_else(|| OpenError::Damaged { file: blob.path.clone(), at: 0 })
         }
     };
-    read_journal(folder)?.0.contents.into_iter().map(|(name, content)| Ok((name, read(content)?))).collect()
+    let mut files = BTreeMap::new();
+    for (name, content) in read_journal(folder)?.0.contents {
+        files.insert(name, read(content)?);
+    }
+    Ok(files)
 }
 
 /// Rebuilds the disk's files from its journal and verifies the blobs. If a crash left the last record incomplete and

@@ -142,7 +142,10 @@ impl RunFile {
             "breaks" => value.clone_into(&mut self.breaks),
             "hash" => self.hash = u64::from_str_radix(value, 16).map_err(|_| "`hash:` needs a hexadecimal number")?,
             "difference" => value.clone_into(&mut self.difference),
-            "all" => self.kept.kinds = value.split_whitespace().map(kind).collect::<Result<_, _>>()?,
+            "all" => {
+                let kinds: Result<Vec<_>, _> = value.split_whitespace().map(kind).collect();
+                self.kept.kinds = shared_sort::collect(kinds?);
+            }
             "passes without" => self.neighbour = Some(name(value)?),
             _ => return Err(INVALID_LINE.to_owned()),
         }
@@ -243,7 +246,7 @@ impl RunFile {
 
         // So far, `removed` holds the count from the `decisions:` line. Subtract the decisions that are still present.
         file.removed = file.removed.saturating_sub(file.story.len());
-        file.kept.names = file.story.iter().map(|decision| decision.name).collect();
+        file.kept.names = shared_sort::collect(file.story.iter().map(|decision| decision.name));
         Ok(file)
     }
 }

@@ -251,9 +251,8 @@ impl Search<'_> {
                 self.charge(&trial, &result);
                 self.tried_hashes.insert(digest(&trial.kept));
                 if result.verdict == Verdict::Same && result.elapsed <= time_limit && result.steps <= step_limit {
-                    let names =
-                        result.taken.names.iter().copied().filter(|name| trial.kept.names.contains(name)).collect();
-                    self.kept = Kept { names, ..trial.kept };
+                    let names = result.taken.names.iter().copied().filter(|name| trial.kept.names.contains(name));
+                    self.kept = Kept { names: shared_sort::collect(names), ..trial.kept };
                     self.best = result;
                     return Some(Some(nth));
                 }

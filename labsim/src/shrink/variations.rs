@@ -9,6 +9,7 @@ use std::ops::ControlFlow;
 use super::search::{SIMULATOR_KINDS, TRIAL_COST};
 use super::{RunFile, Trial};
 use crate::base::decision::{Kept, Kind};
+use crate::base::shared_sort;
 
 /// The most variations in one stage. Only very short runs reach this limit before they have spent their budget.
 const STAGE_TRIALS_MAX: u64 = 250;
@@ -78,8 +79,8 @@ impl RunFile {
 
     /// Returns the saved decisions together with all decisions of the given `kinds`.
     fn widened(&self, kinds: impl IntoIterator<Item = Kind>, variant: u64) -> Kept {
-        let kinds = BTreeSet::from_iter(self.kept.kinds.iter().copied().chain(kinds));
-        let names = self.kept.names.iter().copied().filter(|name| !kinds.contains(&name.kind())).collect();
+        let kinds: BTreeSet<Kind> = shared_sort::collect(self.kept.kinds.iter().copied().chain(kinds));
+        let names = shared_sort::collect(self.kept.names.iter().copied().filter(|name| !kinds.contains(&name.kind())));
         Kept { kinds, names, variant, omitted: None }
     }
 }

@@ -10,6 +10,7 @@ use crate::base::decision::{Drawn, Kind, Name};
 use crate::base::event::Value;
 use crate::base::ids::NodeId;
 use crate::base::random_stream::{between_once, is_no_delay};
+use crate::base::shared_sort;
 
 #[derive(Debug, Default)]
 pub(crate) struct DiskEntry {
@@ -91,7 +92,7 @@ impl DiskEntry {
 
     pub(crate) fn restore(&mut self, image: &Image) {
         self.durable = image.clone();
-        self.files = image.files().map(|(name, bytes)| (name.to_owned(), bytes.to_vec())).collect();
+        self.files = shared_sort::collect(image.files().map(|(name, bytes)| (name.to_owned(), bytes.to_vec())));
         self.kept.clear();
         self.version += 1;
     }

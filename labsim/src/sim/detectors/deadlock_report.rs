@@ -8,8 +8,8 @@ use std::time::Duration;
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::{CallSite, Incarnation, NodeId};
 use crate::base::node_clock::Seconds;
-use crate::base::stack_traces;
 use crate::base::thread_hazards::{WaitReason, WaitingThread};
+use crate::base::{shared_sort, stack_traces};
 use crate::sim::core::Core;
 use crate::sim::slot::{Slot, Status, WaitKind};
 
@@ -44,7 +44,7 @@ impl Core {
     /// source locations at which they wait.
     #[track_caller]
     pub(super) fn fail_among(&self, kind: FailureKind, message: String, place: Option<CallSite>, threads: &[u32]) {
-        let waits = threads.iter().map(|slot| self.threads.borrow().slots[*slot as usize].place).collect();
+        let waits = shared_sort::collect(threads.iter().map(|slot| self.threads.borrow().slots[*slot as usize].place));
         self.fail_with(Failure { place: place.map(ToString::to_string), waits, ..self.failure(kind, message) });
     }
 

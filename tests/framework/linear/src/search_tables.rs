@@ -281,11 +281,8 @@ fn queues(machine: &StateMachine, ops: &mut [Op], key_count: usize) -> (Vec<OpQu
         queues[queue as usize].ops.push(number);
     }
     for (number, queue) in queues.iter_mut().enumerate() {
-        if number < key_count {
-            queue.ops.sort_unstable_by_key(|op| ops[*op as usize].returned);
-        } else {
-            queue.ops.sort_unstable_by_key(|op| ops[*op as usize].call);
-        }
+        let time_of = |op: &Op| if number < key_count { op.returned } else { op.call };
+        queue.ops.sort_unstable_by_key(|op| time_of(&ops[*op as usize]));
         (0..).zip(&queue.ops).for_each(|(rank, op)| ops[*op as usize].rank = rank);
     }
 

@@ -63,8 +63,9 @@ impl<'a> Writes<'a> {
         writes.puts = puts.iter().map(|put| put.text).collect();
         writes.puts.sort_unstable_by_key(|put| Reverse(put.len()));
         writes.lengths = appends.iter().map(|append| append.text.len()).filter(|length| *length > 0).collect();
-        writes.lengths.sort_unstable_by_key(|length| Reverse(*length));
+        writes.lengths.sort();
         writes.lengths.dedup();
+        writes.lengths.reverse();
         writes
     }
 

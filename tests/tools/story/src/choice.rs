@@ -2,6 +2,7 @@
 //! and picks the walk's or the explanation's mark.
 
 use grading::check::RuleId;
+use labsim::shared_sort;
 
 use crate::events::{Event, GroupRecord};
 use crate::explain::{Act, ignored_calls};
@@ -148,7 +149,7 @@ fn add_clues(run: &Run<'_>, clues: &[Clue<'_>], story: &mut Story) {
         story.steps.remove(1);
     }
     story.steps.extend(lines);
-    story.steps.sort_by_key(Step::event_number);
+    shared_sort::by_key(&mut story.steps, Step::event_number);
     story.steps.push(last.unwrap_or_else(|| run.finding_step()));
     let note = "the run is too long to record completely, so the story covers only recorded events";
     story.beside.extend((!run.trace.is_complete()).then(|| note.to_owned()));

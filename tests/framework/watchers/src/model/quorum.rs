@@ -1,11 +1,12 @@
 //! Computes majorities. During a membership change, a decision may need a majority of each of two sets (§6).
 
+use labsim::shared_sort;
 use raft_config::{Configuration, Servers};
 use raft_interface::ServerId;
 
 /// Builds a membership set from server numbers, with the addresses `S0`, `S1` and so on.
 pub fn servers_of(ids: impl IntoIterator<Item = usize>) -> Servers {
-    ids.into_iter().map(|id| (id as u32, format!("S{id}"))).collect()
+    shared_sort::collect(ids.into_iter().map(|id| (id as u32, format!("S{id}"))))
 }
 
 /// The smallest majority of this number of voters.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use labsim::shared_sort;
 use raft_interface::{ServerId, Term};
 
 use super::server_map::ServerMap;
@@ -110,7 +111,8 @@ impl Candidacies {
             (true, _) => (format!("{names} have started no election"), format!("{names} never")),
         };
         let omits_others = self.all.iter().any(|one| one.at >= since && !among.contains(&one.server));
-        let candidates = joined(BTreeSet::from_iter(late.iter().map(|one| one.server)));
+        let candidates: BTreeSet<_> = shared_sort::collect(late.iter().map(|one| one.server));
+        let candidates = joined(candidates);
         let servers = if omits_others { &candidates } else { "servers" };
         let has_unread_calls = model.has_pre_votes || model.other_calls.iter().next().is_some();
         let count = match (late, &meant[..]) {

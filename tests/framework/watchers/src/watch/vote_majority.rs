@@ -15,6 +15,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use labsim::shared_sort;
 use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::late_replies::Receipt;
@@ -177,7 +178,8 @@ impl Quorum {
     /// Lists the servers that are not among the `voters` of `term`, but have voted for `leader` in an earlier term.
     fn earlier_votes(&self, term: Term, leader: ServerId, voters: &BTreeSet<ServerId>) -> String {
         let earlier = self.votes.iter().filter(|((asked, candidate), _)| *asked < term && *candidate == leader);
-        let latest = BTreeMap::from_iter(earlier.flat_map(|((asked, _), all)| all.iter().map(move |it| (it, asked))));
+        let votes = earlier.flat_map(|((asked, _), all)| all.iter().map(|voter| (*voter, *asked)));
+        let latest: BTreeMap<ServerId, Term> = shared_sort::collect(votes);
         let missing = latest.into_iter().filter(|(voter, _)| !voters.contains(voter));
         missing.map(|(voter, asked)| format!("; {voter}'s vote was for term {asked}")).collect()
     }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use grading::check::{Class, Code, CodeDefinition, Finding};
 use grading::suites::{self, LabTest, Registry};
 use grading::watch::Goal;
+use labsim::shared_sort;
 
 use super::failure_report::{FailedTest, WarnedTest};
 use super::{is_of_course, stub_notice};
@@ -149,7 +150,7 @@ impl Results {
         self.cut_short.retain(|known| known.rank.test != rank.test);
         if run.was_stopped_early() {
             self.cut_short.push(CutShortTest { rank, title, command, failed: Some(Arc::clone(failed)) });
-            self.cut_short.sort_by_key(|test| test.rank);
+            shared_sort::by_key(&mut self.cut_short, |test| test.rank);
         } else {
             add(&mut self.errors, Name::of(title, finding), rank, || (command, Arc::clone(failed)));
         }
@@ -227,7 +228,7 @@ impl Results {
         if lines.is_empty() {
             return String::new();
         }
-        lines.sort_by_key(|(is_ordinary, _)| *is_ordinary);
+        shared_sort::by_key(&mut lines, |(is_ordinary, _)| *is_ordinary);
         let lines = String::from_iter(lines.into_iter().map(|(_, line)| line));
         let heading = match (leading, tests) {
             (Some(_), Some(tests)) => format!("Fix this warning first. The error below it appears in {tests}"),

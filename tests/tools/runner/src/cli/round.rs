@@ -22,6 +22,7 @@ use grading::watch::Strictness;
 use guide::memory::{Grade, Memory, SkippedViolation};
 use guide::message::{Message, Obstacle, PartState, Standing};
 use guide::route::{self, Depth, Examiner, Failed, Stage};
+use labsim::shared_sort;
 
 use self::earlier_failures::EarlierFailures;
 use super::obstacle::{obstacle, reached_stub};
@@ -316,7 +317,7 @@ impl Examiner for Tests<'_> {
         let mut runs = Vec::from_iter(cases.flat_map(|case| (0..seeds(case.test)).map(move |seed| (case, seed))));
         // Most bugs show up with the first seed of some test, and the run that failed last time is the likeliest to
         // fail.
-        runs.sort_by_key(|(case, seed)| {
+        shared_sort::by_key(&mut runs, |(case, seed)| {
             (first.as_ref().is_none_or(|first| (&*first.0, first.1) != (case.test.name, *seed)), *seed)
         });
         let known = self.known_failures(stage);

@@ -8,6 +8,7 @@ use std::time::Duration;
 use grading::check::{Class, Code, Finding};
 use labsim::moments::Moment;
 use labsim::record::{Event, Record};
+use labsim::shared_sort;
 use plumbing::place::Place;
 use serde::Serialize;
 use story::events::node_of;
@@ -96,7 +97,7 @@ impl Timeline<'_> {
 
         let first_moment = first.moment;
         let mut all = Vec::from_iter([Some(first), marked].into_iter().chain(lines).flatten());
-        all.sort_by_key(|stop| stop.moment);
+        shared_sort::by_key(&mut all, |stop| stop.moment);
         all.dedup_by_key(|stop| stop.moment);
         Ok(Stops { first: all.partition_point(|stop| stop.moment < first_moment), all })
     }

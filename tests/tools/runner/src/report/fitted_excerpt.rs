@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use labsim::shared_sort;
 use textwrap::core::display_width;
 
 use super::source_excerpt::{Excerpt, Focus};
@@ -78,7 +79,7 @@ fn unfolded(excerpt: &Excerpt, rows: usize) -> Vec<usize> {
     let lines = Vec::from_iter(excerpt.above.iter().chain([&marked_line]).chain(&excerpt.below).map(String::as_str));
     let ranks = ranks(&lines, marked, excerpt.focus);
     let mut candidates = Vec::from_iter((1..lines.len()).filter(|row| *row != marked));
-    candidates.sort_by_key(|row| ranks[*row]);
+    shared_sort::by_key(&mut candidates, |row| ranks[*row]);
 
     let mut shown = vec![0, marked];
     let rows_max = rows.saturating_add(shown.len());

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use history_reader::History;
 use labsim::record::{Event, Record};
+use labsim::shared_sort;
 use linear::{Call, Clock, Operation, Outcome, Verdict};
 use serde_json::json;
 use story::{Story, stepped};
@@ -39,7 +40,7 @@ pub(crate) fn write_history(name: &str, history: &History, verdict: &Verdict, to
                 result.map(|result| stepped(result, format!("it returns {}", outcome_text(&operations[operation])))),
             );
         }
-        steps.sort_by_key(|step| step.event);
+        shared_sort::by_key(&mut steps, |step| step.event);
     }
     let (verdict, headline) = match verdict {
         Verdict::Linearizable => ("pass", "The history is linearizable".to_owned()),

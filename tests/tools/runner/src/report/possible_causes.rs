@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use grading::check::{Class, Code, Finding, Kind, Rule};
+use labsim::shared_sort;
 use plumbing::place::Place;
 
 use crate::run::Run;
@@ -129,7 +130,7 @@ fn earlier_warnings(run: &Run, is_listed: &dyn Fn(&Finding) -> bool) -> Vec<Stri
             causes.push(warning);
         }
     }
-    causes.sort_by_key(|warning| warning.at);
+    shared_sort::by_key(&mut causes, |warning| warning.at);
     let line = |warning: &&Finding| {
         let place = warning.place.as_ref().map_or(String::new(), |place| format!(" ({place})"));
         let level = if warning.class() == Class::Warning { "warning" } else { "error" };

@@ -4,6 +4,7 @@
 use grading::check::{Class, Code, Finding, Kind};
 use grading::watch::Strictness;
 use labsim::ThreadStack;
+use labsim::shared_sort;
 use story::{Mark, Step, Story};
 
 use super::diagnostic::Style;
@@ -27,7 +28,7 @@ pub(super) fn stacks(run: &Run) -> String {
             None => alike.push((stack, vec![thread])),
         }
     }
-    alike.sort_by_key(|(_, threads)| threads.len());
+    shared_sort::by_key(&mut alike, |(_, threads)| threads.len());
     let mut text = String::new();
     for (stack, threads) in alike {
         let shown = threads[..threads.len().min(STACK_THREADS_SHOWN)].join(", ");

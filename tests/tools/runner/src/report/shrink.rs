@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use grading::watch::Strictness;
 use labsim::decision::{Decision, Kind};
+use labsim::shared_sort;
 
 use super::diagnostic::Style;
 use super::service_failures;
@@ -50,7 +51,7 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
     }
     let decisions = decisions.into_iter().map(|decision| (decision.at, &decision.text));
     let mut shown = Vec::from_iter(decisions.chain(report.repairs.iter().map(|(at, text)| (*at, text))));
-    shown.sort_by_key(|(at, _)| *at);
+    shared_sort::by_key(&mut shown, |(at, _)| *at);
     if let Some(answered) = wrong_answer_at(report) {
         shown.retain(|(at, _)| *at <= answered);
     }

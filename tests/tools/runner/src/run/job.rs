@@ -5,6 +5,7 @@ use std::fmt;
 
 use grading::suites::{LabTest, Registry, Setup};
 use grading::watch::Strictness;
+use labsim::shared_sort;
 use scenario_file::Script;
 use serde::{Deserialize, Serialize};
 
@@ -199,7 +200,7 @@ impl Jobs {
             rests.push((*case, SeedRange { first: seeds.first.saturating_add(1), ..*seeds }));
         }
         for part in rests.chunk_by_mut(|(one, _), (other, _)| one.test.part.name == other.test.part.name) {
-            part.sort_by_key(|(case, _)| Reverse(case.test.seeds()));
+            shared_sort::by_key(part, |(case, _)| Reverse(case.test.seeds()));
         }
         Self { is_graded: self.is_graded, ..Self::new(firsts.into_iter().chain(rests), self.strictness) }
     }

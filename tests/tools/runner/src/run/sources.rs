@@ -19,6 +19,7 @@ use std::sync::LazyLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use grading::student::{STUDENTS, digest_of};
+use labsim::shared_sort;
 use plumbing::build_output::profile_folder;
 
 pub(crate) use self::digests::{build_id, digest_of_listed, digest_of_part, digest_of_program, has_unlisted_inputs};
@@ -316,7 +317,7 @@ fn compare(root: &Path, packages: &[Package]) -> Option<Difference> {
         difference.files.extend(names);
     }
     // List the files in `raft/src` first, because those are the ones that a student edits.
-    difference.files.sort_by_key(|name| !name.starts_with("raft/src"));
+    shared_sort::by_key(&mut difference.files, |name| !name.starts_with("raft/src"));
     (!difference.files.is_empty()).then_some(difference)
 }
 

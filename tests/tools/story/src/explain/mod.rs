@@ -25,6 +25,7 @@ mod traffic;
 mod waste;
 
 use grading::check::{Class, Code};
+use labsim::shared_sort;
 use raft_interface::ServerId;
 
 pub(crate) use self::last_act::Act;
@@ -133,7 +134,7 @@ impl<'a> Run<'a> {
 
 /// Sorts the steps of a story, and limits them to `STEPS_MAX` by keeping the first two and the last ones.
 fn at_most(mut steps: Vec<Step>) -> Vec<Step> {
-    steps.sort_by_key(|step| (step.event, step.at));
+    shared_sort::by_key(&mut steps, |step| (step.event, step.at));
     steps.dedup();
     if steps.len() > STEPS_MAX {
         steps.drain(2..steps.len() + 2 - STEPS_MAX);

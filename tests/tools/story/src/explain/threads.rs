@@ -3,6 +3,7 @@
 //! The information about threads and their locks comes from the run's `fail` event.
 
 use grading::check::Rule;
+use labsim::shared_sort;
 use raft_interface::ServerId;
 
 use super::at_most;
@@ -19,7 +20,7 @@ pub(super) fn lock_cycle<'a>(run: &'a Run<'a>) -> Option<Story> {
     if cycle.is_empty() {
         cycle = all.iter().find_map(|first| waits_in_a_circle(&all, first))?;
     }
-    cycle.sort_by_key(Thread::at);
+    shared_sort::by_key(&mut cycle, Thread::at);
     let named = |held: &Held| {
         let holds_it = |thread: &Thread| thread.holds.first().is_some_and(|own| own.lock == held.lock);
         let letter = ('A'..='Z').nth(cycle.iter().position(holds_it)?)?;

@@ -5,6 +5,8 @@ use std::cmp::Reverse;
 use std::ops::Range;
 use std::time::Duration;
 
+use labsim::shared_sort;
+
 use super::STEPS_MAX;
 use crate::events::What::{Deliver, Loss, Send};
 use crate::events::descriptions::{message, millis, seconds, span};
@@ -93,7 +95,7 @@ fn summed_up(run: &Run<'_>, time: Range<Duration>) -> Option<Story> {
     let mut streams = Vec::from_iter(all.into_values());
     streams.sort_by_cached_key(|stream| Reverse((total_bytes(stream), stream.len())));
     let mut steps = Vec::from_iter(streams.iter().take(STEPS_MAX).filter_map(|stream| summary(run, stream)));
-    steps.sort_by_key(Step::event_number);
+    shared_sort::by_key(&mut steps, Step::event_number);
     (!steps.is_empty()).then(|| Story { steps, ..run.story([]) })
 }
 

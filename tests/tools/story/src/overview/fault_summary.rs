@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use labsim::record::Record;
+use labsim::shared_sort;
 use raft_interface::ServerId;
 
 use crate::Story;
@@ -68,7 +69,7 @@ fn of_all_groups(
         let lines = lines_of(&Trace::new(&group.record), group.servers());
         all.extend(lines.into_iter().map(|(at, line)| (at, group.named(&line))));
     }
-    all.sort_by_key(|(at, _)| *at);
+    shared_sort::by_key(&mut all, |(at, _)| *at);
     all
 }
 

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use labsim::record::Record;
+use labsim::shared_sort;
 use raft_interface::{RoleName, ServerId, Term};
 
 use crate::events::descriptions::names;
@@ -41,7 +42,7 @@ pub(crate) fn of_run(record: &Record, servers: usize) -> Story {
     }
     let narrated = whole.events.iter().filter(|event| event.is_highlight());
     steps.extend(narrated.filter_map(|event| Some(step(event, event.narration()?))));
-    steps.sort_by_key(Step::event_number);
+    shared_sort::by_key(&mut steps, Step::event_number);
     let note = format!("This story shows only {} of the run's {} notable events", steps.len(), steps.len() + omitted);
     let beside = Vec::from_iter((omitted > 0).then_some(note));
     Story { headline: "All checks passed".to_owned(), steps, beside, ..Story::default() }

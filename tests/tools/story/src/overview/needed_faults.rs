@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use grading::check::{Code, Kind};
+use labsim::shared_sort;
 use raft_interface::{EntryId, ServerId};
 
 use super::needed_stalls;
@@ -96,7 +97,7 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
         faults.extend(diversions);
     }
     faults.retain(|fault| !run.told.contains(&fault.event.number));
-    faults.sort_by_key(|fault| (fault.weight, fault.event.number));
+    shared_sort::by_key(&mut faults, |fault| (fault.weight, fault.event.number));
 
     faults.retain(|fault| !has_clues || fault.weight == Weight::OwnFault);
     let room = if is_shrunk && !has_clues { LINES_MAX } else { LINES_MAX_UNSHRUNK };
@@ -309,7 +310,7 @@ impl<'a> Faults<'a> {
     /// them.
     fn lines(&self, faults: &[Fault<'_>]) -> Vec<Step> {
         let mut faults = Vec::from_iter(faults);
-        faults.sort_by_key(|fault| fault.event.number);
+        shared_sort::by_key(&mut faults, |fault| fault.event.number);
         let is_joined = |one: &&Fault<'_>, next: &&Fault<'_>| {
             let is_simultaneous = one.event.node != next.event.node && next.event.at < one.event.at + MERGE_WINDOW;
             one.words == next.words

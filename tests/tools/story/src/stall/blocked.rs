@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use grading::check::Code;
+use labsim::shared_sort;
 
 use super::threads::{Thread, times};
 use super::{Clue, Rank, Stall};
@@ -42,7 +43,9 @@ impl<'a> Stall<'a> {
             *alike.first().filter(|_| self.run.is_own(&held.place) && self.time_covered(&alike) >= self.long / 2)?;
 
         let mut waiters = waits.to_vec();
-        waiters.sort_by_key(|it| (it.place() == Some(&held.place), Reverse(self.end_of(it).saturating_sub(it.at))));
+        shared_sort::by_key(&mut waiters, |it| {
+            (it.place() == Some(&held.place), Reverse(self.end_of(it).saturating_sub(it.at)))
+        });
         let mut places = BTreeSet::new();
         waiters.retain(|wait| places.insert(wait.place()));
         let name = |wait| format!("`{}`{}", self.trace.thread_name(wait), located(self.run.own_place(wait)));

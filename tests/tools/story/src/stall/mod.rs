@@ -26,6 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use grading::check::{Class, Code, Kind, WrongFact};
+use labsim::shared_sort;
 use raft_interface::ServerId;
 
 use crate::events::What::{self, Check, Crash, Return};
@@ -147,7 +148,7 @@ impl<'a> Stall<'a> {
         clues.retain(|clue| !is_warning || server.is_none() || clue.node == server);
         clues.retain(|clue| finding.last_act.is_none() || self.concerns_expectation(clue));
         let named = BTreeSet::from_iter(self.run.cited().map(|event| event.node).chain([server]));
-        clues.sort_by_key(|clue| (clue.rank, !named.contains(&clue.node), clue.lines[0].event));
+        shared_sort::by_key(&mut clues, |clue| (clue.rank, !named.contains(&clue.node), clue.lines[0].event));
 
         // Several machines often stall at the same source line, so show at most two of them.
         let is_doubtful = clues.iter().all(|clue| clue.rank == Rank::Doubtful);

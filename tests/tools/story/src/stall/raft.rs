@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use grading::check::Code;
+use labsim::shared_sort;
 use raft_interface::{EntryId, Index, RoleName};
 
 use super::repeating::Exchange;
@@ -77,7 +78,7 @@ impl<'a> Stall<'a> {
         let mut waits = Vec::from_iter(waits.copied().filter(is_unwoken));
         // Until something is applied, the applier looks like a sender. A single waiting thread may then be the applier.
         waits.get(usize::from(appliers.is_empty()))?;
-        waits.sort_by_key(|wait| wait.place());
+        shared_sort::by_key(&mut waits, |wait| wait.place());
 
         let text = format!("{}, but sends no request as the leader", self.trace.sentence(won)?);
         let name = |wait: &Event<'a>| format!("`{}`", self.trace.thread_name(wait));

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use labsim::shared_sort;
 use plumbing::place::Place;
 
 use super::{Clue, Rank, Stall};
@@ -98,7 +99,7 @@ impl<'a> Stall<'a> {
         let known = all.iter().filter(|exchange| exchange.answer.is_some() || exchange.send.number >= complete_from);
         let outcomes = grouped(known.map(|exchange| (&exchange.outcome, exchange)));
         let mut outcomes = Vec::from_iter(outcomes.into_values().filter(|alike| alike.len() > 1));
-        outcomes.sort_by_key(|alike| Reverse(alike.len()));
+        shared_sort::by_key(&mut outcomes, |alike| Reverse(alike.len()));
         let outcomes = outcomes.iter().take(OUTCOMES_SHOWN).map(|alike| {
             let reply = quoted("replies", alike.iter().filter_map(|it| it.answer)).unwrap_or("no reply".to_owned());
             if alike.len() == all.len() {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 
 use grading::check::Rule;
+use labsim::shared_sort;
 use raft_interface::{EntryId, Index, ServerId, Term};
 
 use super::progress::{Climb, Progress};
@@ -201,7 +202,7 @@ impl<'a> Progress<'a> {
                 steps.extend(reaching.map(|advance| LifeStep::new(milestone, server, advance.event)));
             }
         }
-        steps.sort_by_key(LifeStep::order);
+        shared_sort::by_key(&mut steps, LifeStep::order);
         steps
     }
 
@@ -231,7 +232,7 @@ impl<'a> Progress<'a> {
         let submitted = steps.iter().find(|step| step.milestone == Milestone::Submitted).copied();
         // A test that waits for the servers does not wait for a client's reply.
         steps.extend(submitted.filter(|_| scope != Scope::Latest).into_iter().flat_map(|it| self.steps_of_client(it)));
-        steps.sort_by_key(LifeStep::order);
+        shared_sort::by_key(&mut steps, LifeStep::order);
 
         let win = self.model.wins_in(&self.group, u64::MAX).find(|win| win.won_term() == Some(entry.term));
         let creator = win.and_then(|win| win.node).or(submitted.map(|step| step.server));

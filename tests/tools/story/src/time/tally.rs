@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use labsim::shared_sort;
 use raft_interface::ServerId;
 
 use super::critical_path::{Cause, Span, Timeline};
@@ -62,7 +63,7 @@ impl<'t, 'a> Tally<'t, 'a> {
     /// Returns the shares, the largest first.
     pub(super) fn shares(&self) -> Vec<&Share<'a>> {
         let mut shares = Vec::from_iter(self.shares.values());
-        shares.sort_by_key(|share| Reverse(share.time));
+        shared_sort::by_key(&mut shares, |share| Reverse(share.time));
         shares
     }
 

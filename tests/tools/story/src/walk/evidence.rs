@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use labsim::shared_sort;
 use raft_interface::{EntryId, Index, PeerProgress, ServerId};
 
 use super::Weight::{Cited, Context, Evidence};
@@ -205,7 +206,7 @@ impl<'a> Walk<'a> {
             self.show(Evidence, candidacy);
             // Show granted votes first, so that later refusals cannot crowd them out.
             let mut replies = Vec::from_iter(election.replies.iter().rev().copied());
-            replies.sort_by_key(|reply| !is_granted(reply));
+            shared_sort::by_key(&mut replies, |reply| !is_granted(reply));
             for reply in replies.into_iter().take(EVENTS_MAX + 1) {
                 self.show(if is_granted(reply) { Evidence } else { Context }, reply);
             }

@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use labsim::shared_sort;
+
 use super::Walk;
 use crate::events::Event;
 use crate::{Step, Story};
@@ -88,7 +90,7 @@ impl<'a> Walk<'a> {
     pub(crate) fn added_to(mut self, told: Story) -> Story {
         self.lines.retain(|line| told.steps.iter().all(|step| step.event != line.step.event));
         self.drop_unordered_saves();
-        self.lines.sort_by_key(|line| line.step.event);
+        shared_sort::by_key(&mut self.lines, |line| line.step.event);
         // Among lines of equal weight, drop those in the middle first, since they only pass the value along.
         while self.lines.len() > LINES_MAX {
             let last = self.lines.len() - 1;

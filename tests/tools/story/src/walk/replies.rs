@@ -4,6 +4,7 @@
 //! well be in one of those earlier replies, so they are examined first.
 
 use grading::check::Rule;
+use labsim::shared_sort;
 
 use super::service_state::ServiceState;
 use super::{Hop, Walk, Weight, back};
@@ -124,7 +125,7 @@ impl<'a> Walk<'a> {
         let Some(earlier) = earlier else { return self.behind_unexplained_reply(wrong.reply) };
 
         let mut entries = Vec::from_iter(earlier.attempts().filter(|arrival| run.is_committed(arrival)));
-        entries.sort_by_key(|arrival| arrival.number);
+        shared_sort::by_key(&mut entries, |arrival| arrival.number);
         let Some(&first) = entries.first() else { return self.behind_unexplained_reply(wrong.reply) };
         let last = *entries.last()?;
         let is_doubled = run.finding.rule == Some(Rule::ExactlyOnce);

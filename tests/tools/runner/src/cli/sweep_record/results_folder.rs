@@ -14,6 +14,7 @@ use std::io::{BufRead, BufReader, ErrorKind, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use labsim::shared_sort;
 use memchr::memmem::Finder;
 
 use super::{RecordWriter, RunSet, SweepFile, SweepPlan, SweepResults, read};
@@ -193,7 +194,7 @@ impl SweepStore {
                 Some(StoredRecord { written: file.modified().ok()?, number, bytes: file.len(), path: entry.path() })
             })
             .collect();
-        records.sort_by_key(|record| std::cmp::Reverse((record.written, record.number)));
+        shared_sort::by_key(&mut records, |record| std::cmp::Reverse((record.written, record.number)));
         records
     }
 }

@@ -15,6 +15,7 @@ use grading::check::{Class, Code, CodeDefinition, Finding, Harm, Kind};
 use grading::suites::{Registry, handout_steps};
 use grading::watch::Strictness;
 use guide::stub::Stub;
+use labsim::shared_sort;
 
 pub(crate) use self::text::warnings;
 use super::diagnostic::suits_as_title;
@@ -185,7 +186,7 @@ impl Bugs {
     /// are omitted, because there is nothing to investigate.
     fn ranked(&self) -> Vec<usize> {
         let mut numbers = Vec::from_iter((0..self.all.len()).filter(|number| self.all[*number].stub.is_none()));
-        numbers.sort_by_key(|number| {
+        shared_sort::by_key(&mut numbers, |number| {
             let bug = &self.all[*number];
             (bug.class, bug.is_warning, self.danger_of(&bug.name), Reverse(bug.runs))
         });

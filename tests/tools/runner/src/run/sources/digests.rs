@@ -8,6 +8,7 @@ use std::sync::LazyLock;
 
 use course_config::{Course, Part};
 use grading::student::digest_of;
+use labsim::shared_sort;
 use plumbing::compiler_inputs;
 
 use super::{Package, compiled_list, compiled_packages, listed_files, root};
@@ -78,7 +79,7 @@ fn digest_of_packages<'a>(packages: impl Iterator<Item = &'a Package<'a>> + Clon
 }
 
 fn digest_of_files(mut files: Vec<&(u64, &str)>) -> u64 {
-    files.sort_by_key(|(_, name)| *name);
+    shared_sort::by_key(&mut files, |(_, name)| *name);
     let list = String::from_iter(files.iter().map(|(digest, name)| format!("{digest:016x} {name}\n")));
     digest_of(list.as_bytes())
 }
