@@ -12,7 +12,9 @@ pub fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
     }
 }
 
-/// Collects `items` into a `BTreeMap` or a `BTreeSet`. With `collect`, those would sort them with a copy of their own.
+/// Collects `items` into a `BTreeMap` or a `BTreeSet` by inserting them one at a time.
+///
+/// For these types, [`Iterator::collect`] sorts the items first, which compiles another copy of the algorithm.
 pub fn collect<T, C: Default + Extend<T>>(items: impl IntoIterator<Item = T>) -> C {
     let mut collection = C::default();
     collection.extend(items);

@@ -63,7 +63,7 @@ impl<'a> Writes<'a> {
         writes.puts = puts.iter().map(|put| put.text).collect();
         writes.puts.sort_unstable_by_key(|put| Reverse(put.len()));
         writes.lengths = appends.iter().map(|append| append.text.len()).filter(|length| *length > 0).collect();
-        writes.lengths.sort();
+        writes.lengths.sort(); // A reversed key would compile another copy of the sorting algorithm.
         writes.lengths.dedup();
         writes.lengths.reverse();
         writes
