@@ -47,17 +47,21 @@ pub fn serve(registry: &Registry) -> ExitCode {
     let early_reply = Arc::clone(&reply);
     labsim::on_fatal_failure(move |failure| early_reply(&WorkerReply::Fatal(once::plain_outcome(failure))));
     logger::install(); // Do this now, so that a `RUST_LOG` warning is not taken for a run's output.
-    let print_check = PrintCheck::start();
+    let last_reply = Arc::clone(&reply);
+    let finish = move |report: Box<Report<()>>| -> ! {
+        last_reply(&WorkerReply::Done { exits: true, report });
+        labsim::exit(0)
+    };
+    let print_check = PrintCheck::start(PRINT_TIMEOUT, finish.clone());
     reply(&WorkerReply::Ready);
     for request in requests {
         reply(&WorkerReply::Begin);
         let job = request.job(registry).expect("the pool has the same registry");
-        let report = execute(job, request.mode, &request.task);
-        let exits = report.run.process != ProcessState::Intact || !print_check.passes(PRINT_TIMEOUT);
-        reply(&WorkerReply::Done { exits, report: Box::new(report.with_job(())) });
-        if exits {
-            labsim::exit(0);
+        let report = Box::new(execute(job, request.mode, &request.task).with_job(()));
+        if report.run.process != ProcessState::Intact {
+            finish(report);
         }
+        reply(&WorkerReply::Done { exits: false, report: print_check.pass(report) });
     }
     ExitCode::SUCCESS
 }

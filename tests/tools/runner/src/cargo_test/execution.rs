@@ -14,7 +14,7 @@ use super::{closing, failure_list, is_of_course, options};
 use crate::report::{self, Runs, Style};
 use crate::run::logger_detection::Logging;
 use crate::run::pool::protocol::Task;
-use crate::run::print_check::PrintCheck;
+use crate::run::print_check::can_print;
 use crate::run::{
     Hangs, Job, Limits, Mode, Pool, Report, Run, Saved, SeedRange, Setting, VariationBudget, logger, once, strictness,
 };
@@ -99,7 +99,7 @@ impl Execution {
         let Ok(report) = once::until_known(|| Ok::<_, !>(Run::once(job, Mode::Simulated).into()));
         if !report.run.process.must_exit() {
             // If the run left standard output locked, the test harness would block on it and never print anything.
-            if !PrintCheck::start().passes(PRINT_TIMEOUT) {
+            if !can_print(PRINT_TIMEOUT) {
                 let name = report::run_name(job, Runs::Seed);
                 end_process(&format!("{name} never released the lock on standard output\n"));
             }

@@ -18,7 +18,7 @@ use labsim::{Config, FailureKind, Scheduler, Trace};
 use story::{Mark, Story, TimeAccount};
 
 use super::job::{Job, Mode};
-use super::print_check::PrintCheck;
+use super::print_check::can_print;
 use super::record_budget::RecordSize;
 use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
 use super::statement::{Change, Probe, Statement, panic_caller};
@@ -272,7 +272,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         Ok(ended) => {
             let stats = &mut run.stats;
             (stats.elapsed, stats.cpu, stats.steps, stats.hash) = (ended.elapsed, ended.cpu, ended.steps, ended.hash);
-            let must_exit = ended.fatal || ended.abandoned && !PrintCheck::start().passes(PRINT_TIMEOUT);
+            let must_exit = ended.fatal || ended.abandoned && !can_print(PRINT_TIMEOUT);
             run.process = ProcessState::new(ended.abandoned, must_exit);
             match ended.result {
                 Ok(_) => {}
