@@ -18,10 +18,7 @@ use crate::base::outcome::Outcome;
 use crate::base::{load, unwinding};
 use crate::sim::core::Core;
 use crate::sim::current_simulation::within;
-use crate::sim::watchdog::{self, Fate};
-
-/// How long the caller waits for a run's OS thread to exit before it looks for the outcome of an abandoned run.
-const SHORT_RUN: Duration = Duration::from_millis(25);
+use crate::sim::watchdog::{self, Fate, SHORT_RUN};
 
 thread_local! {
     /// Tells the code that started a run when the run's OS thread has destroyed its thread-locals: dropping this sender
@@ -51,7 +48,7 @@ pub(in crate::sim) fn run_on_new_thread(
         }
     };
     std::thread::Builder::new().name("simulation".to_owned()).spawn(work).expect(load::REFUSED);
-    // Waking up is a noticeable part of a short run. Wait for the exit first, so that the outcome does not wake us too.
+    // Wait for the thread's exit first, so that a short run wakes this thread only once. An abandoned one never exits.
     let _ = gone.recv_timeout(SHORT_RUN);
     let (fate, mut outcome) = outcomes.recv().expect("the scheduler itself failed; see above");
     if fate != Fate::Ends {

@@ -34,6 +34,9 @@ pub(super) use self::shared_run_state::{Fate, OutcomeSender, SharedRunState};
 
 const CHECK_EVERY: Duration = Duration::from_millis(50);
 
+/// Many runs end within this time. For them, even a check by the watchdog or a thread's wake-up is a noticeable cost.
+pub(super) const SHORT_RUN: Duration = Duration::from_millis(25);
+
 /// Starts the watchdog thread unless it is already running.
 ///
 /// This must not be called on a run's OS thread. A new thread frees some memory that its parent allocated. glibc lets
@@ -59,6 +62,9 @@ fn watch() {
         }
         drop(runs);
         std::thread::sleep(CHECK_EVERY);
+        if RUNS.lock().iter().all(|run| run.began.elapsed() < SHORT_RUN) {
+            continue;
+        }
         let passed = load.wait(CHECK_EVERY);
         exit::advance_countdown(passed);
         let runs = RUNS.lock();

@@ -7,7 +7,7 @@
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, mpsc};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
 
@@ -31,6 +31,8 @@ pub(super) const ANSWER_WITHIN: Duration = Duration::from_millis(500);
 pub(in crate::sim) struct SharedRunState {
     id: u32,
     world: Arc<World>,
+    /// The real time at which the run began.
+    pub(super) began: Instant,
     pub(super) stall_limit: Duration,
     pub(super) memory_limit: u64,
     /// The run's operation count, which the run updates as it makes progress.
@@ -140,6 +142,7 @@ impl SharedRunState {
         let run = Arc::new(Self {
             id,
             world,
+            began: Instant::now(),
             last_position: OnceLock::new(),
             stall_limit: config.stall_limit,
             memory_limit: config.memory_limit,

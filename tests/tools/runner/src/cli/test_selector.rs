@@ -65,19 +65,21 @@ fn matching(registry: &Registry, word: &str) -> Result<Vec<&'static str>, String
     let steps = |keep: &dyn Fn(&LabTest) -> bool| -> Vec<&'static str> {
         registry.steps().map(|step| &step.test).filter(|test| keep(test)).map(|test| test.name).collect()
     };
-    for found in [
-        steps(&|test| lower == "steps" && test.is_expected() || lower.strip_prefix("steps_") == Some(test.part.name)),
-        named(&|test| test.part.name == lower && test.unbegun_other_part().is_none()),
-        named(&|test| test.name == lower),
-        named(&|test| !lower.is_empty() && test.name.contains(&lower) && test.is_expected()),
-        named(&|test| !lower.is_empty() && test.name.contains(&lower)),
-        steps(&|test| !lower.is_empty() && test.name.contains(&lower)),
-    ] {
-        if !found.is_empty() {
-            return Ok(found);
-        }
-    }
-    Err(unknown(registry, word, &lower))
+    // Some of these searches read the student's sources, so stop at the first one that finds a test.
+    let searches: [&dyn Fn() -> Vec<&'static str>; _] = [
+        &|| {
+            steps(&|test| {
+                lower == "steps" && test.is_expected() || lower.strip_prefix("steps_") == Some(test.part.name)
+            })
+        },
+        &|| named(&|test| test.part.name == lower && test.unbegun_other_part().is_none()),
+        &|| named(&|test| test.name == lower),
+        &|| named(&|test| !lower.is_empty() && test.name.contains(&lower) && test.is_expected()),
+        &|| named(&|test| !lower.is_empty() && test.name.contains(&lower)),
+        &|| steps(&|test| !lower.is_empty() && test.name.contains(&lower)),
+    ];
+    let found = searches.iter().map(|search| search()).find(|found| !found.is_empty());
+    found.ok_or_else(|| unknown(registry, word, &lower))
 }
 
 /// Returns "did you mean NAME? " for the name most like the mistyped `word`, or "" if none is close. Each item of

@@ -75,9 +75,9 @@ impl WorkerRequest {
 
     /// Rebuilds the requested job by looking up its test in the worker's registry.
     pub(crate) fn job(&self, registry: &Registry) -> Option<Job> {
-        let case = match ScenarioFile::of_stored(registry, &self.test) {
-            Some(file) => TestCase::of_file(file.ok()?),
-            None => TestCase { scenario: self.scenario, ..TestCase::whole(registry.find(&self.test)?) },
+        let case = match registry.find(&self.test) {
+            Some(test) => TestCase { scenario: self.scenario, ..TestCase::whole(test) },
+            None => TestCase::of_file(ScenarioFile::of_stored(registry, &self.test)?.ok()?),
         };
         Some(Job { case, seed: self.seed, strictness: self.strictness })
     }
