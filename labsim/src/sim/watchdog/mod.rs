@@ -62,6 +62,7 @@ fn watch() {
         }
         drop(runs);
         std::thread::sleep(CHECK_EVERY);
+        // A fatal run stays in the list, so this delays the countdown to the exit by one check at most.
         if RUNS.lock().iter().all(|run| run.began.elapsed() < SHORT_RUN) {
             continue;
         }

@@ -20,15 +20,16 @@ use labsim::record::Record;
 
 use crate::report::{explanation, store_page};
 use crate::run::paths::page_name_of_run;
+use crate::run::pool::finished::Finished;
 use crate::run::pool::protocol::{Task, WorkerReply, WorkerRequest, send};
 use crate::run::print_check::PrintCheck;
 use crate::run::printed_lines::with_printed_lines;
 use crate::run::record_budget::RecordSize;
 use crate::run::statement::{Change, Statement};
-use crate::run::{Job, Mode, Pool, ProcessState, Report, Run, Setting, logger, once, trace_diff};
+use crate::run::{Job, Mode, Pool, Report, Run, Setting, logger, once, trace_diff};
 
-/// How long a worker waits for the lock of stdout after a run, to check that it can still print. If the lock is still
-/// held then, a dead or stuck thread of that run has it, and the worker exits.
+/// The least time that a worker waits for the lock of stdout after a run, to check that it can still print. If the lock is
+/// still held then, a dead or stuck thread of that run has it, and the worker exits.
 const PRINT_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Runs the main loop of a worker process, which reads requests from standard input and replies on standard output.
@@ -48,8 +49,8 @@ pub fn serve(registry: &Registry) -> ExitCode {
     labsim::on_fatal_failure(move |failure| early_reply(&WorkerReply::Fatal(once::plain_outcome(failure))));
     logger::install(); // Do this now, so that a `RUST_LOG` warning is not taken for a run's output.
     let last_reply = Arc::clone(&reply);
-    let finish = move |report: Box<Report<()>>| -> ! {
-        last_reply(&WorkerReply::Done { exits: true, report });
+    let finish = move |result: Finished| -> ! {
+        last_reply(&WorkerReply::Done { exits: true, result });
         labsim::exit(0)
     };
     let print_check = PrintCheck::start(PRINT_TIMEOUT, finish.clone());
@@ -57,11 +58,14 @@ pub fn serve(registry: &Registry) -> ExitCode {
     for request in requests {
         reply(&WorkerReply::Begin);
         let job = request.job(registry).expect("the pool has the same registry");
-        let report = Box::new(execute(job, request.mode, &request.task).with_job(()));
-        if report.run.process != ProcessState::Intact {
-            finish(report);
+        let result: Finished = match (&request.task, request.mode) {
+            (Task::Seed | Task::Graded, Mode::Simulated) => Run::once(job, request.mode).into(),
+            (task, mode) => execute(job, mode, task).into(),
+        };
+        if result.has_damaged_process() {
+            finish(result);
         }
-        reply(&WorkerReply::Done { exits: false, report: print_check.pass(report) });
+        reply(&WorkerReply::Done { exits: false, result: print_check.pass(result) });
     }
     ExitCode::SUCCESS
 }

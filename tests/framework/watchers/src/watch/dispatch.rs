@@ -521,10 +521,11 @@ pub fn install(
         then_written(server, &written.change);
     });
     let messages = Arc::clone(watchers);
+    let student = student();
     network.observe(move |observed| {
         let server = |node: labsim::node::Node| group.server(node.id()).map(ServerId);
         let Some((from, to)) = server(observed.from()).zip(server(observed.to())) else { return };
-        let contents = student().read(observed.value);
+        let contents = student.read(observed.value);
         record_and_check(observed, contents.as_ref());
         if let Some(event) = contents.as_ref().and_then(|contents| MessageEvent::read(observed, from, to, contents)) {
             let mut watchers = messages.lock();
@@ -532,7 +533,7 @@ pub fn install(
                 watchers
                     .model
                     .has_extra_vote_fields
-                    .get_or_insert_with(|| student().has_extra_vote_fields(observed.value));
+                    .get_or_insert_with(|| student.has_extra_vote_fields(observed.value));
             }
             let judged = watchers.judge_message(&event);
             drop(watchers);

@@ -60,7 +60,7 @@ pub use self::part_search::PartSearch;
 pub use self::pool::{FailFast, Limits, Pool, Setting, VERB};
 #[cfg(test)]
 pub(crate) use self::result::CausedBy;
-pub use self::result::{Failure, Original, Outcome, Report, Run, Stats};
+pub use self::result::{Failure, Original, Outcome, Report, Run};
 pub(crate) use self::result::{FailureSignature, ProcessState};
 pub use self::saved::Saved;
 pub use self::scenario::ScenarioFile;

@@ -2,12 +2,12 @@
 //! to an [`Outcome`].
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use grading::check::{Code, Finding};
-use grading::harness::{RunArtifacts, Setup, Watching};
-use grading::student::STUDENTS;
+use grading::harness::{RunArtifacts, Setup, Stats, Watching};
 use grading::suites::RunLimits;
 use grading::watch::FindingLog;
 use labsim::decision::{Decider, Kind};
@@ -20,7 +20,7 @@ use story::{Mark, Story, TimeAccount};
 use super::job::{Job, Mode};
 use super::print_check::can_print;
 use super::record_budget::RecordSize;
-use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
+use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run};
 use super::statement::{Change, Probe, Statement, panic_caller};
 use super::transcript::Transcript;
 use super::{determinism, endless_loop, flood, hang, logger, machine_delay, printed_lines, variable};
@@ -33,6 +33,10 @@ const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 
 /// The maximum number of attempts at a run that the host machine prevents from finishing.
 const TRIES_MAX: u32 = 3;
+
+static CPU_LIMIT: LazyLock<Option<Duration>> = LazyLock::new(|| limit_from("LAB_CPU_LIMIT_MS"));
+static STALL_LIMIT: LazyLock<Option<Duration>> = LazyLock::new(|| limit_from("LAB_STALL_LIMIT_MS"));
+static COLLECTS_STACKS: LazyLock<bool> = LazyLock::new(|| variable("LAB_STACKS").is_some_and(|value| value != "0"));
 
 static PRINTS_NOTES: AtomicBool = AtomicBool::new(false);
 
@@ -246,20 +250,8 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
     }));
     let wall = begun.elapsed();
 
-    let traffic = artifacts.traffic.lock().clone();
-    let stats = Stats {
-        is_real: real,
-        servers: artifacts.servers.get().copied().unwrap_or_default(),
-        wall,
-        rpcs: traffic.calls(),
-        bytes: traffic.bytes(),
-        goals: artifacts.coverage.lock().seen().clone(),
-        usage: std::mem::take(&mut artifacts.usage.lock()),
-        ends_in_recovery: log.is_in_recovery(),
-        is_off_script: artifacts.is_off_script.load(Ordering::Relaxed),
-        election_timeout: STUDENTS.first().map_or(Duration::ZERO, |student| student.election_timeout().end),
-        ..Stats::default()
-    };
+    let mut stats = Stats::take(&artifacts, &log);
+    (stats.is_real, stats.wall) = (real, wall);
     let mut run = Run {
         stats,
         remarks: std::mem::take(&mut artifacts.warnings.lock()),
@@ -308,20 +300,20 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
 fn config(job: Job, options: RunOptions<'_>) -> Config {
     let RunLimits { cpu: cpu_limit, busy_steps, time, .. } =
         job.case.test.limits(job.case.setup().under(job.seed).service);
-    let cpu_limit = limit_from("LAB_CPU_LIMIT_MS").unwrap_or(cpu_limit);
+    let cpu_limit = CPU_LIMIT.unwrap_or(cpu_limit);
     // Allow for the overhead of recording and of probes, which must not make the run exceed its limit.
     let cpu_limit = if options.record { cpu_limit * 4 } else { cpu_limit };
     let limits = Config { cpu_limit, thread_limit: THREAD_LIMIT, ..Config::seed(job.seed) };
     let full = Config {
         rules: labsim::Rules::STRICT,
         busy_limit: busy_steps.unwrap_or(limits.busy_limit),
-        stall_limit: limit_from("LAB_STALL_LIMIT_MS").unwrap_or(limits.stall_limit),
+        stall_limit: STALL_LIMIT.unwrap_or(limits.stall_limit),
         lock_order: true,
         trace: options.trace,
         explained_switch: options.explained_switch,
         record: options.record,
         record_limit: options.size.events(),
-        stacks: variable("LAB_STACKS").is_some_and(|value| value != "0"),
+        stacks: *COLLECTS_STACKS,
         time_limit: options.trial.map_or(time, |trial| trial.time_limit.min(time)),
         step_limit: options.trial.map_or(u64::MAX, |trial| trial.step_limit).min(limits.step_limit),
         ..limits

@@ -6,9 +6,8 @@
 //!
 //! `lab replay` always uses the full record, because the user has asked for the events.
 
+use grading::harness::Stats;
 use serde::{Deserialize, Serialize};
-
-use super::result::Stats;
 
 /// The most events in a full record. About two thirds of them are `flow` events.
 const FULL_EVENTS: usize = 800_000;

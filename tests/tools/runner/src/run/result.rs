@@ -1,11 +1,10 @@
 //! Defines the results of a job. A [`Run`] holds the [`Outcome`], and a [`Report`] adds any details obtained later by
 //! shrinking or rerunning the job.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use grading::check::{Code, Finding, Kind, ResourceUsage, RuleId, Signature};
-use grading::watch::Goal;
+use grading::check::{Code, Finding, Kind, RuleId, Signature};
+use grading::harness::Stats;
 use labsim::ThreadStack;
 use labsim::decision::Taken;
 use labsim::note::Note;
@@ -154,41 +153,6 @@ impl ProcessState {
     }
 }
 
-/// The measurements of a run.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Stats {
-    /// True if the test ran on OS threads, so that no seed reproduces the run.
-    pub is_real: bool,
-    /// True if shrinking has left out a fault that the test's assertions rely on.
-    pub(crate) is_off_script: bool,
-    /// The number of servers.
-    pub servers: usize,
-    /// The simulated time that the run took, or the real time if it ran on OS threads.
-    pub elapsed: Duration,
-    /// The wall time that passed.
-    pub wall: Duration,
-    /// The wall time of the run, minus the time that its worker process spent waiting for a CPU on a busy machine.
-    pub usable: Duration,
-    /// The CPU time of the simulation's thread. In [`Mode::Twice`](super::Mode::Twice), it is the sum of both runs.
-    pub cpu: Duration,
-    /// The total number of operations that all threads performed.
-    pub steps: u64,
-    /// The number of RPCs that were sent.
-    pub rpcs: u64,
-    /// The bytes that crossed the network.
-    pub bytes: u64,
-    /// A hash over every operation, which shows whether two runs were identical.
-    pub hash: u64,
-    /// The coverage goals that the run has reached.
-    pub goals: BTreeSet<Goal>,
-    /// How much the run used of each resource that has a limit, by the resource's name.
-    pub usage: BTreeMap<String, ResourceUsage>,
-    /// True if the run ended after an adversary's last fault, while the cluster was expected to recover.
-    pub ends_in_recovery: bool,
-    /// The longest election timeout that the program under test declares.
-    pub election_timeout: Duration,
-}
-
 /// The identity of a failure, without the details that vary between runs. Shrinking must preserve it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) struct FailureSignature {
@@ -211,6 +175,22 @@ impl Run {
     /// Creates a result that has only a job and an outcome, and no measurements.
     pub(crate) fn new(job: Job, outcome: Outcome) -> Self {
         Run { outcome, ..Run::<()>::default() }.with_job(job)
+    }
+
+    /// True if the run has passed, and its measurements are all that it has to report.
+    pub(super) fn is_plain_pass(&self) -> bool {
+        let Self { job: _, stats: _, outcome, process, warnings, remarks, faults, decisions, continuation, output } =
+            self;
+        let Taken { counts, names, has_variants, story } = decisions;
+        matches!((outcome, process, continuation), (Outcome::Passed, ProcessState::Intact, None))
+            && warnings.is_empty()
+            && remarks.is_empty()
+            && faults.is_empty()
+            && counts.is_empty()
+            && names.is_empty()
+            && !has_variants
+            && story.is_empty()
+            && output.is_empty()
     }
 
     /// Returns the finding and the evidence with which the run failed, or `None` if it did not fail.

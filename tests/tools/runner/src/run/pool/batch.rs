@@ -47,9 +47,10 @@ impl Streak {
     }
 }
 
-/// Returns how long the pool may leave a worker's pipe unread, if `run` has just ended and `queued` more are requested.
-pub(super) fn reading_pause(run: &Run<()>, queued: usize) -> Duration {
-    (run.stats.wall * (queued / 2) as u32).min(BATCH_TIME / 4)
+/// Returns how long the pool may leave a worker's pipe unread, if a run has just ended after the time `wall`, and
+/// `queued` more are requested.
+pub(super) fn reading_pause(wall: Duration, queued: usize) -> Duration {
+    (wall * (queued / 2) as u32).min(BATCH_TIME / 4)
 }
 
 fn is_silent_pass(run: &Run) -> bool {

@@ -11,6 +11,7 @@
 mod batch;
 mod exit_status;
 mod fail_fast;
+pub(crate) mod finished;
 mod limits;
 mod process;
 pub(crate) mod protocol;

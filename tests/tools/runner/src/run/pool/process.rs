@@ -191,11 +191,11 @@ impl Process {
                     continue;
                 }
                 // A run that printed too much fails, even if it has finished before the kill.
-                Received::Reply(WorkerReply::Done { exits, report }, output)
+                Received::Reply(WorkerReply::Done { exits, result }, output)
                     if self.began.is_some() && self.killed != Some(KillReason::Output) =>
                 {
                     (self.began, self.runs_before) = (None, self.runs_before + 1);
-                    break (report.with_job(job), output, !exits && self.killed.is_none());
+                    break (result.into_report(job), output, !exits && self.killed.is_none());
                 }
                 Received::Reply(_, output) => (ExitStatus::default(), output),
                 Received::Exit(status, output) => (status, output),
@@ -355,9 +355,9 @@ fn read_pipe(
             // The run's output belongs to its final reply.
             Decoded::Reply(reply @ WorkerReply::Fatal(_)) => send(PipeEvent::Reply(reply, Output::default())),
             Decoded::Reply(reply) => {
-                if let WorkerReply::Done { report, .. } = &reply {
+                if let WorkerReply::Done { result, .. } = &reply {
                     let queued = unanswered.fetch_sub(1, Ordering::Relaxed).saturating_sub(1);
-                    pause = batch::reading_pause(&report.run, queued);
+                    pause = batch::reading_pause(result.stats().wall, queued);
                 }
                 send(PipeEvent::Reply(reply, std::mem::take(&mut output)));
             }

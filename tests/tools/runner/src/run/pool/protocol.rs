@@ -20,8 +20,9 @@ use labsim::shrink::Trial;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::finished::Finished;
 use crate::run::statement::{Change, Statement};
-use crate::run::{FailureSignature, Job, Mode, Outcome, Report, Saved, ScenarioFile, TestCase, as_json};
+use crate::run::{FailureSignature, Job, Mode, Outcome, Saved, ScenarioFile, TestCase, as_json};
 
 /// The largest size of a frame (one piece of a worker's reply), in bytes. POSIX guarantees that a pipe write of this
 /// size is atomic, so other output cannot land inside a frame.
@@ -144,14 +145,14 @@ pub(crate) enum WorkerReply {
     /// The run has damaged the process. This is its outcome if the worker dies before it can send `Done`.
     Fatal(Outcome),
     /// The run is over. `exits` is true if the worker is about to exit because the run left it unusable.
-    Done { exits: bool, report: Box<Report<()>> },
+    Done { exits: bool, result: Finished },
 }
 
-fn encode(message: &impl Serialize) -> Vec<u8> {
+pub(super) fn encode(message: &impl Serialize) -> Vec<u8> {
     bincode::serde::encode_to_vec(message, bincode::config::standard()).expect("a message is plain data")
 }
 
-fn decode<T: DeserializeOwned>(message: &[u8]) -> T {
+pub(super) fn decode<T: DeserializeOwned>(message: &[u8]) -> T {
     let decoded = bincode::serde::decode_from_slice(message, bincode::config::standard());
     decoded.expect("a process of the same build has sent this").0
 }
@@ -255,7 +256,7 @@ mod tests {
     use grading::check::{Code, CodeDefinition, Finding};
 
     use super::*;
-    use crate::run::Run;
+    use crate::run::{Report, Run};
 
     /// Builds a sample result that is so large that a worker has to send it in many pieces (frames).
     fn result() -> Report<()> {
@@ -272,7 +273,7 @@ mod tests {
         let mut decoder = Decoder::new(token.to_owned());
         for chunk in stream.chunks(size) {
             decoder.feed(chunk, |decoded| match decoded {
-                Decoded::Reply(WorkerReply::Done { report, .. }) => runs.push(*report),
+                Decoded::Reply(WorkerReply::Done { result: Finished::Reported(report), .. }) => runs.push(*report),
                 Decoded::Reply(reply) => lines.push(format!("<{reply:?}>")),
                 Decoded::Printed(printed) => {
                     lines.extend(printed.iter().map(|line| String::from_utf8_lossy(line).into_owned()));
@@ -284,7 +285,7 @@ mod tests {
     }
 
     fn done(report: Report<()>) -> WorkerReply {
-        WorkerReply::Done { exits: false, report: Box::new(report) }
+        WorkerReply::Done { exits: false, result: Finished::Reported(Box::new(report)) }
     }
 
     #[test]
