@@ -290,7 +290,7 @@ impl RaftGroup {
         let status = self.ask(server, |raft| raft.status())?;
         // Once a server has reported its term, its startup is over, so check any views that were held back.
         let judged = self.shared.watchers.lock().end_startup(server_id(server));
-        judged.unwrap_or_else(watch::end_run);
+        judged.unwrap_or_else(|finding| watch::end_run(*finding));
         Some(status)
     }
 

@@ -119,7 +119,7 @@ impl RaftGroup {
         Box::new(move || {
             let server = unstarted();
             let judged = watchers.lock().end_construction(me);
-            judged.unwrap_or_else(watch::end_run);
+            judged.unwrap_or_else(|finding| watch::end_run(*finding));
             server
         })
     }
@@ -154,7 +154,7 @@ impl RaftGroup {
             let finding = Finding::of(Code::SnapshotNotDelivered, me, labsim::elapsed()).index(index).by_omission();
             let judged = self.shared.watchers.lock().warn_of_applier(me, finding);
             if let Err(denied) = judged {
-                self.end_in_any_case(denied);
+                self.end_in_any_case(*denied);
             }
         }
     }
@@ -203,7 +203,7 @@ impl RaftGroup {
         if let Err(finding) = judged
             && !is_killed
         {
-            let finding = self.shared.watchers.lock().at_applier(me, finding);
+            let finding = self.shared.watchers.lock().at_applier(me, *finding);
             match finding.class() {
                 Class::Warning => self.report(finding),
                 _ => self.end_in_any_case(finding),

@@ -13,11 +13,17 @@ use testbed::check::{Code, Finding};
 pub(super) struct AppliedTerms;
 
 impl Watcher for AppliedTerms {
-    fn applies(&mut self, model: &ClusterModel, server: ServerId, id: EntryId, at: Duration) -> Result<(), Finding> {
+    fn applies(
+        &mut self,
+        model: &ClusterModel,
+        server: ServerId,
+        id: EntryId,
+        at: Duration,
+    ) -> Result<(), Box<Finding>> {
         let known = model.server(server);
         let own = known.last_view.and_then(|_| known.log.term_at(id.index)).filter(|own| *own != id.term);
         let Some(own) = own else { return Ok(()) };
         let finding = Finding::of(Code::AppliedWithOtherTerm, server, at).seen_entry(id).expected(own);
-        Err(finding.place(known.sections.applied).evidence([at]))
+        Err(Box::new(finding.place(known.sections.applied).evidence([at])))
     }
 }

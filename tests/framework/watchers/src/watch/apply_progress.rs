@@ -54,7 +54,7 @@ impl Watcher for ApplyProgress {
         self.servers.remove(server);
     }
 
-    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
         if view.last_applied < view.commit_index { self.judge(model, view, moment) } else { Ok(()) }
     }
 
@@ -65,13 +65,13 @@ impl Watcher for ApplyProgress {
         _diff: &ViewDiff,
         view: &View,
         moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         self.judge(model, view, moment)
     }
 }
 
 impl ApplyProgress {
-    fn judge(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn judge(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
         let View { server: me, commit_index, last_applied, .. } = *view;
         let handed = self.servers.or_default(me);
         handed.note_commit(view, moment);
@@ -103,7 +103,7 @@ impl ApplyProgress {
             .since(since)
             .place(model.server(me).sections.commit)
             .evidence([known_at, moment]);
-        Err(finding.notes(threads::notes(model.group.node(me))).by_omission())
+        Err(Box::new(finding.notes(threads::notes(model.group.node(me))).by_omission()))
     }
 }
 
@@ -120,7 +120,7 @@ mod tests {
     }
 
     /// Runs the check on a series of states of S1, each given as milliseconds, commit index and last applied index.
-    fn judged(steps: &[(u64, Index, Index)]) -> Result<(), Finding> {
+    fn judged(steps: &[(u64, Index, Index)]) -> Result<(), Box<Finding>> {
         let mut applying = ApplyProgress::default();
         steps.iter().try_for_each(|(millis, commit, applied)| {
             let view = view(S1, 1, &[1; 9]).commits(*commit).applied(*applied);

@@ -10,11 +10,11 @@ pub(super) struct BatchLimit(pub(super) usize);
 
 impl Watcher for BatchLimit {
     #[inline]
-    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         match event.payload {
             RaftMessage::AppendEntries(args) if event.leaves && args.entries.len() > self.0 => {
                 let finding = Finding::of(Code::BatchTooLong, event.from, event.at).peer(event.to).term(args.term);
-                Err(finding.actual(args.entries.len() as u64).expected(self.0 as u64).evidence([event.at]))
+                Err(Box::new(finding.actual(args.entries.len() as u64).expected(self.0 as u64).evidence([event.at])))
             }
             _ => Ok(()),
         }

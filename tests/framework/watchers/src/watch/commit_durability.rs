@@ -21,18 +21,24 @@ pub(super) struct Electable;
 
 impl Watcher for Electable {
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         if model.commits_first(diff, view) { judge(model, view.server, view.commit_index, moment) } else { Ok(()) }
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         model.announces(event).map_or(Ok(()), |commit_index| judge(model, event.from, commit_index, event.at))
     }
 }
 
 /// Checks that the entries that server `by` newly commits would survive a crash of all servers and the next election.
-fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Duration) -> Result<(), Finding> {
+fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Duration) -> Result<(), Box<Finding>> {
     // Skip the check if any server has a stale view or has published nothing, because its log is then unknown.
     if model.servers().any(|(_, server)| server.is_stale || server.views == 0 && server.disk.view == 0) {
         return Ok(());
@@ -49,10 +55,9 @@ fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Durati
             let majority =
                 if model.has_changes() { String::new() } else { format!(" (a majority is {})", model.majority()) };
             let detail = format!("{colon}{}{majority}", names(&have));
-            return Err(finding(Code::CommitNotDurable)
-                .actual(have.len() as u64)
-                .subject(model.count())
-                .detail(detail));
+            return Err(Box::new(
+                finding(Code::CommitNotDurable).actual(have.len() as u64).subject(model.count()).detail(detail),
+            ));
         }
         for (candidate, server) in lack {
             let last = server.last_on_disk();
@@ -61,10 +66,10 @@ fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Durati
             let is_known = !model.has_changes() || last == server.log.last();
             if is_known && model.in_force(candidate).by_majority(|voter| is_among(&voters, voter)) {
                 let (EntryId { term, index }, voters) = (last, names(&voters));
-                return Err(finding(Code::ElectableWithoutEntry).peer(candidate).detail(format!(
+                return Err(Box::new(finding(Code::ElectableWithoutEntry).peer(candidate).detail(format!(
                     ", yet {voters} could elect it, because its last entry ({index}, term {term}) is at least as \
                      up to date as theirs"
-                )));
+                ))));
             }
         }
     }

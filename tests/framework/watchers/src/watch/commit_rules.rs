@@ -25,20 +25,26 @@ pub(crate) struct Committed;
 
 impl Watcher for Committed {
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         let View { server: me, role, base, commit_index, last, .. } = *view;
         if commit_index > last.index {
             let finding = Finding::of(Code::CommitPastLog, me, moment).term(view.term).index(commit_index);
             let finding = finding.actual(commit_index).expected(last.index).evidence([moment]);
             return Err(match role {
-                RoleName::Leader => finding.rule(Rule::Leaders4),
+                RoleName::Leader => Box::new(finding.rule(Rule::Leaders4)),
                 _ => {
                     let has_risen = diff.before.is_some_and(|before| before.commit_index < commit_index);
                     let is_append = |asked| matches!(asked, RequestSummary::Append { .. });
-                    finding.guess_if(
+                    Box::new(finding.guess_if(
                         has_risen && model.server(me).suspects().any(|open| is_append(open.asked)),
                         "the follower adopts `leader_commit` without limiting it to the last new entry",
-                    )
+                    ))
                 }
             });
         }
@@ -48,19 +54,23 @@ impl Watcher for Committed {
         for index in from + 1..=commit_index.min(model.highest_commit()) {
             let (Some(own), Some(first)) = (log.at(index), item_after(&model.commits, 0, index)) else { continue };
             if let Some(committed) = first.entry.filter(|committed| *committed != own) {
-                return Err(differs(moment, model, view, index, [own, committed], first));
+                return Err(Box::new(differs(moment, model, view, index, [own, committed], first)));
             }
         }
         if model.commits_first(diff, view) { judge_right(moment, model, me, commit_index) } else { Ok(()) }
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         let Some(commit_index) = model.announces(event) else { return Ok(()) };
-        judge_right(event.at, model, event.from, commit_index).map_err(|finding| {
-            finding
-                .detail(format!("; it sent this commit index to {} before reporting the index in its view", event.to))
-        })
+        judge_right(event.at, model, event.from, commit_index)
+            .map_err(|finding| {
+                finding.detail(format!(
+                    "; it sent this commit index to {} before reporting the index in its view",
+                    event.to
+                ))
+            })
+            .map_err(Box::new)
     }
 }
 
@@ -107,7 +117,7 @@ fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
 
 /// Checks that server `me`, the first to commit the entries up to `index`, has the right to do so: it is the leader,
 /// and a majority has stored an entry of its current term at or after `index`.
-fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Index) -> Result<(), Finding> {
+fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Index) -> Result<(), Box<Finding>> {
     let (before, now) = (model.in_force_before(me), model.in_force(me));
     // In one critical section, a leader may commit a configuration, append the next one, and commit more entries under
     // the new one. So try the previous configuration first, and then the current one.
@@ -126,7 +136,7 @@ fn judge_by(
     model: &ClusterModel,
     me: ServerId,
     index: Index,
-) -> Result<(), Finding> {
+) -> Result<(), Box<Finding>> {
     let server = model.server(me);
     let Some(LastView { role, term, .. }) = server.last_view else { return Ok(()) };
     if !model.has_heard() && model.count() > 1 {
@@ -136,14 +146,16 @@ fn judge_by(
     let has_left = server.was(RoleName::Leader, term) && !members.is_voter(me);
     let finding = |code| Finding::of(code, me, moment).term(term).index(index).evidence([moment]);
     if role != RoleName::Leader && !has_left {
-        return Err(finding(Code::FollowerCommitsFirst));
+        return Err(Box::new(finding(Code::FollowerCommitsFirst)));
     }
     let stored = |peer| server.confirmed(term, peer).max(known_otherwise(model, me, peer, index));
     // The highest index that a majority has stored, assuming for now that the leader has stored its whole log.
     let majority = members.by_majority(|member| if member == me { Index::MAX } else { stored(member) });
     if majority < index {
         if let Some((rule, how)) = model.miscount(me, members, |member| member == me || stored(member) >= index) {
-            return Err(finding(Code::WrongMajority).rule(rule).subject(format!("committed index {index} {how}")));
+            return Err(Box::new(
+                finding(Code::WrongMajority).rule(rule).subject(format!("committed index {index} {how}")),
+            ));
         }
         let mut confirmed: Vec<(Index, ServerId)> =
             model.peers(me).map(|peer| (server.confirmed(term, peer), peer)).collect();
@@ -161,20 +173,22 @@ fn judge_by(
         // in a correct leader too.
         let is_ambiguous = is_half && code == Code::CommitByNextIndex;
         finding.guess = guess.filter(|_| !is_ambiguous).map(str::to_owned);
-        return Err(finding);
+        return Err(Box::new(finding));
     }
     let majority = majority.min(server.log.last().index);
     let term_there = server.log.term_at(majority).unwrap_or_default();
     if term_there != term {
-        return Err(finding(Code::CommitOfOldTerm).subject(majority).actual(term_there).expected(term));
+        return Err(Box::new(finding(Code::CommitOfOldTerm).subject(majority).actual(term_there).expected(term)));
     }
     // The leader's own copy counts only if it is on its disk, and is not needed if the others are enough.
     let own = EntryId { term: server.log.term_at(index).unwrap_or_default(), index };
     if !server.has_on_disk(own) && !members.by_majority(|member| member != me && stored(member) >= index) {
         let others = model.peers(me).filter(|peer| stored(*peer) >= index).count();
-        return Err(finding(Code::OwnUnsavedEntryCounted)
-            .actual(others as u64)
-            .detail(": no write was synced after the append"));
+        return Err(Box::new(
+            finding(Code::OwnUnsavedEntryCounted)
+                .actual(others as u64)
+                .detail(": no write was synced after the append"),
+        ));
     }
     Ok(())
 }
@@ -337,7 +351,7 @@ mod tests {
             let says_why = |broken: &Finding| {
                 broken.message().ends_with("; it sent this commit index to S1 before reporting the index in its view")
             };
-            assert!(judged.as_ref().err().is_none_or(says_why), "{judged:?}");
+            assert!(judged.as_ref().err().map(Box::as_ref).is_none_or(says_why), "{judged:?}");
             if judged.is_ok() {
                 let shown = cluster.model.announces(&event(&cluster, true)).expect("it is news");
                 cluster.model.commit(S0, shown, cluster.moment);

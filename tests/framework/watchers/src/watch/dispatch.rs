@@ -44,24 +44,23 @@ macro_rules! ask {
             None
         };
         if let Some(finding) = fatal {
-            return Err(*finding);
+            return Err(finding);
         }
     }};
 }
 
 mod messages;
 
-/// Runs one watcher's check, and returns its finding if that ends the run. The finding is boxed because it is large,
-/// and an unoptimised caller would otherwise keep several on its stack for each watcher.
+/// Runs one watcher's check, and returns its finding if that ends the run.
 #[inline]
 fn fatal_finding(
-    judge: impl FnOnce() -> Result<(), Finding>,
+    judge: impl FnOnce() -> Result<(), Box<Finding>>,
     log: Option<&FindingLog>,
     model: &ClusterModel,
 ) -> Option<Box<Finding>> {
     match judge() {
         Ok(()) => None,
-        Err(finding) => admit_boxed(log, model, finding),
+        Err(finding) => admit(log, model, *finding).err(),
     }
 }
 
@@ -71,11 +70,6 @@ fn fatal_finding(
 #[inline(never)]
 fn rarely(finding: Box<Finding>) -> Option<Box<Finding>> {
     std::hint::black_box(Some(finding))
-}
-
-#[cold]
-fn admit_boxed(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Option<Box<Finding>> {
-    admit(log, model, finding).err().map(Box::new)
 }
 
 /// All watchers (rule checks) of one Raft group, with the model of the cluster that they use.
@@ -232,7 +226,7 @@ impl Watchers {
     /// Reports a warning about a server's apply thread, and blames the source line that last changed `last_applied`. If
     /// no line has changed it yet, the warning is postponed until one does. This can happen for the first command, if
     /// Raft advances `last_applied` only after delivering the command.
-    pub fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> Result<(), Finding> {
+    pub fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> Result<(), Box<Finding>> {
         let model = self.model.server(server);
         if model.last_view.is_some() && model.sections.applied.is_none() && labsim::is_simulated() {
             self.unplaced.entry(server).or_insert(warning);
@@ -317,19 +311,19 @@ impl Watchers {
     }
 
     /// Called when a server's constructor returns. If the server has restored its state, checks its buffered views.
-    pub fn end_construction(&mut self, server: ServerId) -> Result<(), Finding> {
+    pub fn end_construction(&mut self, server: ServerId) -> Result<(), Box<Finding>> {
         self.startups[server.0 as usize].end_construction();
         if self.startups[server.0 as usize].is_restored() { self.end_startup(server) } else { Ok(()) }
     }
 
     /// Checks any views buffered during a server's startup. Call this once it has restored its state or begun to act.
     #[inline]
-    pub fn end_startup(&mut self, server: ServerId) -> Result<(), Finding> {
+    pub fn end_startup(&mut self, server: ServerId) -> Result<(), Box<Finding>> {
         if self.startups[server.0 as usize].is_holding() { self.judge_held_view(server) } else { Ok(()) }
     }
 
     #[cold]
-    fn judge_held_view(&mut self, server: ServerId) -> Result<(), Finding> {
+    fn judge_held_view(&mut self, server: ServerId) -> Result<(), Box<Finding>> {
         self.startups[server.0 as usize].release().map_or(Ok(()), |view| self.judge_view(labsim::elapsed(), &view))
     }
 
@@ -341,7 +335,7 @@ impl Watchers {
         moment: Duration,
         owner: Option<ServerId>,
         view: &View,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         if let Some(server) = owner.filter(|server| self.model.server(*server).views <= 1) {
             self.model.note_publisher(server);
         }
@@ -358,7 +352,7 @@ impl Watchers {
     }
 
     /// Updates the model with a view (state) that a server has published, and runs the watchers on it.
-    pub(crate) fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
+    pub(crate) fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Box<Finding>> {
         // A test's call into a server keeps running after the server crashes, so ignore the views that it publishes.
         if self.model.server(view.server).is_down {
             return Ok(());
@@ -382,7 +376,7 @@ impl Watchers {
 
     /// Handles a view that differs from the server's previous one.
     #[inline(never)] // Keeps `judge_view` small, since most views are unchanged.
-    fn judge_changed_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
+    fn judge_changed_view(&mut self, moment: Duration, view: &View) -> Result<(), Box<Finding>> {
         self.liveness.observe(moment, view);
         self.coverage.lock().note(view);
         if self.model.server(view.server).last_view.is_none() {
@@ -416,7 +410,7 @@ impl Watchers {
 
     /// Passes a warning from outside the individual watchers, such as one about a pre-vote, to the run's log of
     /// findings. Returns it as an error if it has to end the run. Does nothing once the test has killed all servers.
-    fn warn(&self, warning: Finding) -> Result<(), Finding> {
+    fn warn(&self, warning: Finding) -> Result<(), Box<Finding>> {
         if self.watchers.is_none() { Ok(()) } else { admit(self.log.as_ref(), &self.model, warning) }
     }
 
@@ -465,7 +459,7 @@ impl Watchers {
     }
 
     /// Updates the model after a sync of a server's disk, and runs the watchers on it.
-    pub(crate) fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Finding> {
+    pub(crate) fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Box<Finding>> {
         self.model.synced(server);
         if let Some(recorder) = &mut self.recorder {
             recorder.synced(server);
@@ -576,14 +570,14 @@ fn witness_of(servers: usize, first_members: usize) -> Option<Box<OutsideWitness
 
 /// Stores a warning in the log, or returns the finding as an error if it has to end the run.
 #[cold]
-fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Result<(), Finding> {
+fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Result<(), Box<Finding>> {
     if model.excuses.cover(&finding) {
         return Ok(());
     }
     let mut finding = finding.located().seen_from_outside(!model.has_views);
     finding.group.clone_from(&model.group.name);
     finding.notes.extend(pre_vote_detection::hint(model, &finding));
-    let (Some(log), class) = (log, finding.class()) else { return Err(finding) };
+    let (Some(log), class) = (log, finding.class()) else { return Err(Box::new(finding)) };
     log.admit(finding)?;
     if class != Class::Warning {
         model.has_violation.set(true);
@@ -592,8 +586,8 @@ fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Re
 }
 
 #[inline]
-fn end_if(judged: Result<(), Finding>) {
+fn end_if(judged: Result<(), Box<Finding>>) {
     if let Err(finding) = judged {
-        end_run(finding);
+        end_run(*finding);
     }
 }

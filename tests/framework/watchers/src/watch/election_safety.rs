@@ -33,12 +33,12 @@ impl Watcher for ElectionSafety {
         _diff: &ViewDiff,
         view: &View,
         moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         if view.role == RoleName::Leader { self.leads(moment, view.server, view.term, false) } else { Ok(()) }
     }
 
     #[inline]
-    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if event.leaves && event.is_a_leaders() { self.leads(event.at, event.from, event.term(), true) } else { Ok(()) }
     }
 }
@@ -49,7 +49,7 @@ impl ElectionSafety {
         self.winners.len() as u64
     }
 
-    fn leads(&mut self, moment: Duration, server: ServerId, term: Term, is_sent: bool) -> Result<(), Finding> {
+    fn leads(&mut self, moment: Duration, server: ServerId, term: Term, is_sent: bool) -> Result<(), Box<Finding>> {
         let winner = self.winners.entry(term).or_insert(Winner { server, since: moment, has_sent: false });
         if winner.server == server {
             winner.has_sent |= is_sent;
@@ -58,7 +58,7 @@ impl ElectionSafety {
         let Winner { server: first, since, has_sent } = *winner;
         let detail = format!(": {first} since {} and {server} since {}", at(since), at(moment));
         let finding = Finding::of(Code::TwoLeaders, server, moment).peer(first).term(term).since(since);
-        Err(finding.detail(detail).seen_from_outside(has_sent && is_sent))
+        Err(Box::new(finding.detail(detail).seen_from_outside(has_sent && is_sent)))
     }
 }
 

@@ -129,13 +129,19 @@ impl Watcher for ElectionTimeout {
     }
 
     #[inline]
-    fn repeats(&mut self, _model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn repeats(&mut self, _model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
         self.servers.or_default(view.server).shows_deadline(moment, view);
         Ok(())
     }
 
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         let state = self.servers.or_default(view.server);
         state.shows_deadline(moment, view);
         if view.role == RoleName::Follower && diff.before.is_some_and(|before| before.term < view.term) {
@@ -156,7 +162,7 @@ impl Watcher for ElectionTimeout {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         let state = self.servers.or_default(if event.leaves { event.from } else { event.to });
         state.hears_of_a_term(model, event);
         if !event.leaves {
@@ -304,7 +310,7 @@ impl ServerState {
         me: ServerId,
         term: Term,
         moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         if term <= self.last_election {
             return Ok(()); // Another request of the same election.
         }
@@ -369,7 +375,7 @@ impl ServerState {
         let cited = cited.into_iter().chain(suspects.times());
         let mut finding = finding.subject(what).since(last.since).place(place.or(candidacy)).evidence(cited);
         finding.guess = suspects.guess();
-        Err(finding.detail(format!(" (raft::ELECTION_TIMEOUT is {start} to {end} ms){seen}")))
+        Err(Box::new(finding.detail(format!(" (raft::ELECTION_TIMEOUT is {start} to {end} ms){seen}"))))
     }
 }
 

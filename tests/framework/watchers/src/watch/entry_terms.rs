@@ -23,7 +23,7 @@ pub(super) struct EntryTerms {
 
 impl Watcher for EntryTerms {
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         let highest = self.highest_terms.or_default(if event.leaves { event.from } else { event.to });
         *highest = event.term().max(*highest);
         if !event.leaves {
@@ -47,7 +47,7 @@ impl Watcher for EntryTerms {
         };
         let Some(entry) = later else { return Ok(()) };
         let finding = Finding::of(Code::EntryOfLaterTerm, event.from, event.at).peer(event.to).term(event.term());
-        Err(finding.seen_entry(entry).subject(method).evidence([event.at]))
+        Err(Box::new(finding.seen_entry(entry).subject(method).evidence([event.at])))
     }
 }
 

@@ -35,7 +35,7 @@ impl Watcher for FixedTimeouts {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         match event.payload {
             _ if self.is_decided => {}
             _ if !event.leaves => self.elections.or_default(event.to).1 = None,
@@ -47,7 +47,7 @@ impl Watcher for FixedTimeouts {
 }
 
 impl FixedTimeouts {
-    fn note_request(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn note_request(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         let (term, start) = self.elections.or_default(event.from);
         if event.term() <= *term {
             return Ok(());
@@ -64,7 +64,7 @@ impl FixedTimeouts {
         }
         self.is_decided = true;
         let finding = Finding::of(Code::TimeoutNotRedrawn, event.from, event.at).actual(millis(timeout)).since(since);
-        Err(finding.place(model.server(event.from).sections.role).evidence([since, event.at]))
+        Err(Box::new(finding.place(model.server(event.from).sections.role).evidence([since, event.at])))
     }
 
     /// Estimates the probability that every server would repeat its timeout this often by chance, if each timeout were

@@ -70,7 +70,7 @@ fn silent(
 
 impl Heartbeats {
     #[cold]
-    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
         let limit = limit(model);
         self.due = moment + limit;
         let mut first = None;
@@ -83,7 +83,7 @@ impl Heartbeats {
                 self.due = self.due.min(*sent + limit);
             }
         }
-        first.map_or(Ok(()), Err)
+        first.map(Box::new).map_or(Ok(()), Err)
     }
 }
 
@@ -93,7 +93,7 @@ impl Watcher for Heartbeats {
     }
 
     #[inline]
-    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
         if moment < self.due { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
@@ -104,7 +104,7 @@ impl Watcher for Heartbeats {
         _diff: &ViewDiff,
         view: &View,
         moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || model.server(me).is_down {
             self.leaders.remove(me);
@@ -119,7 +119,7 @@ impl Watcher for Heartbeats {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         let late = self.check_due(model, event.at);
         if event.leaves
             && event.is_a_leaders()

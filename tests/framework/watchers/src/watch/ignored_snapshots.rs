@@ -32,7 +32,7 @@ impl Watcher for IgnoredSnapshots {
         }
     }
 
-    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
         let Some(&(index, since)) = self.pending.get(view.server) else { return Ok(()) };
         let is_kept = view.base.index < index;
         if is_kept && moment <= since + PATIENCE + 3 * model.slack() {
@@ -43,11 +43,17 @@ impl Watcher for IgnoredSnapshots {
             return Ok(());
         }
         let finding = Finding::of(Code::SnapshotIgnored, view.server, moment).index(index).actual(view.base.index + 1);
-        Err(finding.since(since).evidence([since]).by_omission())
+        Err(Box::new(finding.since(since).evidence([since]).by_omission()))
     }
 
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, _: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        _: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         self.repeats(model, view, moment)
     }
 }

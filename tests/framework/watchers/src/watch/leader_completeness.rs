@@ -13,7 +13,13 @@ pub(super) struct LeaderCompleteness;
 
 impl Watcher for LeaderCompleteness {
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || diff.before.is_some_and(|before| before.leads(term)) {
             return Ok(());
@@ -31,7 +37,9 @@ impl Watcher for LeaderCompleteness {
         };
         let finding = Finding::of(Code::LeaderLacksCommittedEntry, me, moment).peer(commit.by).term(term).subject(has);
         let detail = format!(" in term {} at {}", commit.in_term, at(commit.at));
-        Err(finding.index(index).expected(committed).since(commit.at).detail(detail).evidence([commit.at, moment]))
+        Err(Box::new(
+            finding.index(index).expected(committed).since(commit.at).detail(detail).evidence([commit.at, moment]),
+        ))
     }
 }
 

@@ -34,7 +34,7 @@ struct Sent {
 
 impl Watcher for LogMatching {
     #[inline]
-    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         let RaftMessage::AppendEntries(args) = event.payload else { return Ok(()) };
         if !event.leaves {
             return Ok(());
@@ -42,10 +42,12 @@ impl Watcher for LogMatching {
         let mut before = args.prev;
         if before.index > INDEX_MAX {
             let subject = format!("{} sent entries after index {}, which is impossibly high", event.from, before.index);
-            return Err(Finding::of(Code::MachineLimit, event.from, event.at)
-                .figure("index")
-                .actual(before.index)
-                .subject(subject));
+            return Err(Box::new(
+                Finding::of(Code::MachineLimit, event.from, event.at)
+                    .figure("index")
+                    .actual(before.index)
+                    .subject(subject),
+            ));
         }
         // Most entries are sent repeatedly. They are adjacent in the table, so a single lookup finds them all.
         let Some(first) = args.entries.first() else { return Ok(()) };
@@ -68,7 +70,7 @@ impl Watcher for LogMatching {
             };
             let first = self.sent.entry(id).or_insert_with(new);
             if first.command != entry.command || first.term_before != before.term {
-                return Err(breach(id, first, &new()));
+                return Err(Box::new(breach(id, first, &new())));
             }
             before = id;
         }

@@ -21,11 +21,17 @@ pub(super) struct LogRules;
 
 impl Watcher for LogRules {
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         snapshot(model, diff, view, moment)?;
         removes(model, diff, view, moment)
             .and_then(|()| adds(model, diff, view, moment))
-            .map_err(|finding| renumbered_entries::finding(diff, view, moment).unwrap_or(finding))?;
+            .map_err(|finding| renumbered_entries::finding(diff, view, moment).unwrap_or(*finding))?;
         keeps(model, diff, view, moment)?;
         stale_snapshot(model, diff, view, moment)
     }
@@ -33,7 +39,7 @@ impl Watcher for LogRules {
 
 /// Reports a server that has truncated its log although no AppendEntries or InstallSnapshot conflicted with the removed
 /// entries. It also reports a leader that removes entries of its own log.
-fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
     let (Some((first, removed)), Some(before)) = (&diff.removed, diff.before) else { return Ok(()) };
     let View { server: me, role, term, base, .. } = *view;
     let (first, last) = (*first, *first + removed.len() as Index - 1);
@@ -69,7 +75,7 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
     }
     let mut finding = Finding::of(code, me, moment).term(term).index(first).subject(entries);
     finding.notes.extend(base_move(diff, view));
-    Err(finding.detail(format!(": {why}")).evidence([moment]))
+    Err(Box::new(finding.detail(format!(": {why}")).evidence([moment])))
 }
 
 /// Judges a truncation at `first` if an AppendEntries conflicts with an earlier entry, which is still in the log. The removed
@@ -80,7 +86,7 @@ fn cut_after_conflict(
     view: &View,
     first: Index,
     moment: Duration,
-) -> Option<Result<(), Finding>> {
+) -> Option<Result<(), Box<Finding>>> {
     let server = model.server(view.server);
     let own_term = |id: EntryId| server.log.term_at(id.index).filter(|own| id.index < first && *own != id.term);
     let mut kept = None;
@@ -99,7 +105,7 @@ fn cut_after_conflict(
     let finding =
         Finding::of(Code::ConflictKept, view.server, moment).peer(model.leader_of(view.term)?).term(view.term);
     let detail = format!("; it truncated its log only from index {first}");
-    Some(Err(finding.due_entry(entry).actual(own).detail(detail).evidence([moment])))
+    Some(Err(Box::new(finding.due_entry(entry).actual(own).detail(detail).evidence([moment]))))
 }
 
 /// Explains why no AppendEntries allows a server in `term` to remove the entries `removed`, which begin at index `first`.
@@ -126,7 +132,7 @@ fn why_not_removable(server: &Server, term: Term, first: Index, removed: &[Shown
 }
 
 /// Reports a new log entry that no leader has sent, and that the server had no right to create.
-fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
     // If the program's messages cannot be read, any entry may have come from a leader, except an entry of term 0.
     let can_judge = model.has_heard() || view.changed.iter().any(|entry| entry.term == 0);
     let Some(before) = diff.before.filter(|_| !view.changed.is_empty() && can_judge) else { return Ok(()) };
@@ -161,7 +167,7 @@ fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) ->
     };
     let mut finding = Finding::of(code, me, moment).term(term).index(index).actual(entry.term);
     finding.notes.extend(base_move(diff, view));
-    Err(finding.detail(format!("; {why}")).evidence([moment]))
+    Err(Box::new(finding.detail(format!("; {why}")).evidence([moment])))
 }
 
 /// Returns a note if the log's base has moved in a view that also has new entries. They may be old entries at new
@@ -183,7 +189,7 @@ fn sent(model: &ClusterModel, me: ServerId) -> impl Iterator<Item = &PendingRequ
 }
 
 /// Reports a server that has installed a snapshot from the leader of an earlier term.
-fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
     let View { server: me, base, .. } = *view;
     let server = model.server(me);
     if diff.before.is_some_and(|before| before.commit_index.max(diff.base_before.index) < base.index) {
@@ -193,25 +199,29 @@ fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Du
         // Report only if even the newest request for this snapshot had an outdated term when it arrived.
         if let Some(old) = newest.filter(|open| open.asked.term() < open.term_before) {
             let finding = Finding::of(Code::StaleSnapshotInstalled, me, moment).term(view.term).index(base.index);
-            return Err(finding.actual(old.asked.term()).expected(old.term_before).evidence([old.since, moment]));
+            return Err(Box::new(
+                finding.actual(old.asked.term()).expected(old.term_before).evidence([old.since, moment]),
+            ));
         }
     }
     Ok(())
 }
 
 /// Reports a server that has made a snapshot whose last included term differs from the term of that entry in its log.
-fn snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+fn snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
     let View { server: me, base, .. } = *view;
     let server = model.server(me);
     let Some(was) = conflict_at_base(diff, view) else { return Ok(()) };
     if !model.has_heard() || server.snapshots.contains(&base) {
         return Ok(());
     }
-    Err(Finding::of(Code::SnapshotHasOtherTerm, me, moment)
-        .term(view.term)
-        .seen_entry(base)
-        .expected(was)
-        .evidence([moment]))
+    Err(Box::new(
+        Finding::of(Code::SnapshotHasOtherTerm, me, moment)
+            .term(view.term)
+            .seen_entry(base)
+            .expected(was)
+            .evidence([moment]),
+    ))
 }
 
 /// If the server has just got a new snapshot, and its log had a different term at the snapshot's last index, returns
@@ -222,7 +232,7 @@ fn conflict_at_base(diff: &ViewDiff, view: &View) -> Option<Term> {
 }
 
 /// Reports a server that keeps the entries after a snapshot although the snapshot's last entry conflicts with its log.
-fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
     let View { server: me, base, .. } = *view;
     let (first, last) = (base.index + 1, diff.kept_to.min(view.last.index));
     let Some(was) = conflict_at_base(diff, view).filter(|_| first <= last) else { return Ok(()) };
@@ -235,7 +245,7 @@ fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -
         return Ok(());
     }
     let finding = Finding::of(Code::SuffixKept, me, moment).term(view.term).due_entry(base).actual(was);
-    Err(finding.subject(format!("{first} to {last}")).evidence([moment]))
+    Err(Box::new(finding.subject(format!("{first} to {last}")).evidence([moment])))
 }
 
 /// Returns true if the request `open` conflicts with a removed entry, and so justifies truncating the log at `first`.

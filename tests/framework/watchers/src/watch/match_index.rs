@@ -23,7 +23,13 @@ pub(super) struct MatchIndex;
 
 impl Watcher for MatchIndex {
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || !model.has_heard() {
             return Ok(());
@@ -82,13 +88,13 @@ impl Watcher for MatchIndex {
             };
             let finding = |code| finding(code).expected(confirmed).detail(format!("; {why}"));
             if matched > model.highest_commit() {
-                return Err(finding(code));
+                return Err(Box::new(finding(code)));
             }
             if before.is_none_or(|before| before.matched < matched) {
                 warning.insert(finding(Code::CommittedEntriesCounted)).rule = code.rule();
             }
         }
-        warning.map_or(Ok(()), Err)
+        warning.map(Box::new).map_or(Ok(()), Err)
     }
 }
 

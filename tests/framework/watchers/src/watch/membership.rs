@@ -35,16 +35,22 @@ impl Watcher for Membership {
     }
 
     #[inline]
-    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
         let is_late =
             |(_, since): &(_, &Duration)| model.slack.is_some_and(|slack| moment > **since + FAREWELL + slack);
         let Some((me, &since)) = self.removed.iter().find(is_late) else { return Ok(()) };
         self.removed.remove(me);
-        Err(removed_leader_stays(model, me, since, moment))
+        Err(Box::new(removed_leader_stays(model, me, since, moment)))
     }
 
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         let (me, own) = (view.server, model.in_force(view.server));
         if view.role == RoleName::Leader && !own.configuration.is_member(me.0) && own.index <= view.commit_index {
             self.removed.or_insert_with(me, || moment);
@@ -65,14 +71,14 @@ impl Watcher for Membership {
     /// messages too, because a configuration that the test has not requested becomes known only when an AppendEntries
     /// carries it.
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if model.has_changes() { self.judge_steps(model, event.from, event.at) } else { Ok(()) }
     }
 }
 
 impl Membership {
     /// Checks the configuration entries that a leader has appended since the last call of this function.
-    fn judge_steps(&mut self, model: &ClusterModel, me: ServerId, moment: Duration) -> Result<(), Finding> {
+    fn judge_steps(&mut self, model: &ClusterModel, me: ServerId, moment: Duration) -> Result<(), Box<Finding>> {
         let server = model.server(me);
         let Some(view) = server.last_view.filter(|view| model.has_changes() && view.role == RoleName::Leader) else {
             return Ok(());
@@ -88,10 +94,10 @@ impl Membership {
                 |code| Finding::of(code, me, moment).term(view.term).subject(&step.configuration).evidence([moment]);
             let is_committed = before.index <= server.highest_commit;
             if let Some(why) = out_of_turn(&before, &step.configuration, is_committed) {
-                return Err(finding(Code::ChangeOutOfTurn).index(step.index).detail(format!("; {why}")));
+                return Err(Box::new(finding(Code::ChangeOutOfTurn).index(step.index).detail(format!("; {why}"))));
             }
             if let Some(behind) = newcomer_behind(model, me, &before, &step.configuration) {
-                return Err(finding(Code::NewcomerBehind).peer(behind).index(before.index));
+                return Err(Box::new(finding(Code::NewcomerBehind).peer(behind).index(before.index)));
             }
         }
         Ok(())
@@ -134,7 +140,7 @@ fn newcomer_behind(
 }
 
 /// Checks that a snapshot that a server has just loaded or installed holds the configuration as of its last entry.
-fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
     let (me, base) = (view.server, view.base.index);
     let is_judged = |(index, _): &&(Index, Configuration)| *index == base && base <= model.highest_commit();
     let Some((_, read)) = model.server(me).base_configuration.as_ref().filter(is_judged) else { return Ok(()) };
@@ -144,9 +150,14 @@ fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> Result
     }
     let finding = Finding::of(Code::SnapshotHasOtherConfiguration, me, moment).term(view.term).index(base);
     let due = &due.configuration;
-    Err(finding
-        .detail(format!(": {me} read {read} from the snapshot at {}, but the log had {due} at that index", at(moment)))
-        .evidence([moment]))
+    Err(Box::new(
+        finding
+            .detail(format!(
+                ": {me} read {read} from the snapshot at {}, but the log had {due} at that index",
+                at(moment)
+            ))
+            .evidence([moment]),
+    ))
 }
 
 #[cold]
@@ -157,13 +168,15 @@ fn removed_leader_stays(model: &ClusterModel, me: ServerId, since: Duration, mom
 
 /// Checks that a candidate is or was a member of the cluster. Former members pass, since §6 expects removed servers to
 /// start elections.
-fn may_campaign(model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+fn may_campaign(model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
     let View { server: me, term, .. } = *view;
     if model.configurations(me).any(|step| step.configuration.is_member(me.0)) {
         return Ok(());
     }
     let (_, why) = model.other_configuration(me);
-    Err(Finding::of(Code::NonMemberCampaigns, me, moment).term(term).detail(format!("; {why}")).evidence([moment]))
+    Err(Box::new(
+        Finding::of(Code::NonMemberCampaigns, me, moment).term(term).detail(format!("; {why}")).evidence([moment]),
+    ))
 }
 
 #[cfg(test)]

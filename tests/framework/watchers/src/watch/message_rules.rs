@@ -32,7 +32,7 @@ impl Watcher for Senders {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if !event.leaves {
             return Ok(());
         }
@@ -52,7 +52,7 @@ impl Watcher for Replies {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if event.leaves { logs(model, event) } else { Ok(()) }
     }
 }
@@ -61,7 +61,7 @@ impl Watcher for Replies {
 
 /// Reports a message that needs a role that its sender never had in that term. Also reports a candidate that answers
 /// the leader of its term and stays a candidate.
-fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
     let (me, term, server) = (event.from, event.term(), model.server(event.from));
     let Some(last_view) = server.last_view else { return Ok(()) };
     let finding = |code| Finding::of(code, me, event.at).peer(event.to).term(term).evidence([last_view.at, event.at]);
@@ -73,7 +73,7 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
         RaftMessage::Appended(_) | RaftMessage::Installed(_) => {
             let asked = model.asked(event.call).map(|asked| asked.term());
             if asked == Some(term) && (last_view.role, last_view.term) == (RoleName::Candidate, term) {
-                return Err(finding(Code::CandidateIgnoresLeader));
+                return Err(Box::new(finding(Code::CandidateIgnoresLeader)));
             }
             return Ok(());
         }
@@ -87,12 +87,12 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
     let finding = finding(code).actual(term).expected(own).detail(format!(": it was in term {own} and {vote}"));
     let has_started_election = (own, last_view.voted_for) == (term, Some(me));
     let may_be_pre_vote = role == RoleName::Candidate && !has_started_election;
-    Err(finding.guess_if(may_be_pre_vote, "if this request is a pre-vote, it needs a separate RPC"))
+    Err(Box::new(finding.guess_if(may_be_pre_vote, "if this request is a pre-vote, it needs a separate RPC")))
 }
 
 /// Reports a request that misdescribes its sender's log, such as a RequestVote with a wrong last entry. The check is
 /// skipped if the sender's last published role or term is not that of the request.
-fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
     let (me, to, term, server) = (event.from, event.to, event.term(), model.server(event.from));
     let is_present = |last_view: &LastView| last_view.term == term;
     let Some(last_view) = server.last_view.filter(is_present) else { return Ok(()) };
@@ -102,7 +102,7 @@ fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding
         (RaftMessage::RequestVote(args), RoleName::Candidate) if args.last != server.log.last() => {
             let own = server.log.last();
             let code = if args.last > own { Code::LastEntryOverstated } else { Code::LastEntryUnderstated };
-            return Err(finding(code, args.last).subject(of_term(own)).evidence([last_view.at, event.at]));
+            return Err(Box::new(finding(code, args.last).subject(of_term(own)).evidence([last_view.at, event.at])));
         }
         (RaftMessage::AppendEntries(args), RoleName::Leader) => {
             let new = (args.prev.index + 1..).zip(&args.entries);
@@ -115,11 +115,11 @@ fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding
         }
         _ => return Ok(()),
     };
-    Err(finding(code, id).expected(server.log.term_at(id.index).unwrap_or_default()).evidence([event.at]))
+    Err(Box::new(finding(code, id).expected(server.log.term_at(id.index).unwrap_or_default()).evidence([event.at])))
 }
 
 /// Reports a server that grants a vote or accepts entries for a request from a term below its own.
-fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
     let (me, to) = (event.from, event.to);
     let Some(open) = model.open(me, event.call) else { return Ok(()) };
     let (asked, own) = (open.asked.term(), open.term_before);
@@ -131,13 +131,15 @@ fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
         RaftMessage::Appended(reply) if reply.success => Code::StaleAppendAccepted,
         _ => return Ok(()),
     };
-    Err(Finding::of(code, me, event.at).peer(to).term(own).actual(asked).expected(own).evidence([open.since, event.at]))
+    Err(Box::new(
+        Finding::of(code, me, event.at).peer(to).term(own).actual(asked).expected(own).evidence([open.since, event.at]),
+    ))
 }
 
 /// Reports a server that grants a vote or accepts an AppendEntries against its own log: the candidate's log is less up
 /// to date, or the server lacks `prev` or the new entries. Any state of the log between the request and the reply may
 /// justify the reply.
-fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
     let (me, to, server) = (event.from, event.to, model.server(event.from));
     let Some(open) = model.open(me, event.call).filter(|_| server.last_view.is_some()) else {
         return Ok(());
@@ -148,13 +150,15 @@ fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     Err(match (event.payload, open.asked) {
         (RaftMessage::Vote(reply), RequestSummary::Vote { last, .. }) if reply.granted && !open.could_accept => {
             let own = format!("its own log was more up to date ({})", of_term(log.last()));
-            finding(Code::VoteForShorterLog).seen_entry(last).subject(own)
+            Box::new(finding(Code::VoteForShorterLog).seen_entry(last).subject(own))
         }
         (RaftMessage::Appended(reply), RequestSummary::Append { prev, .. }) if reply.success && !open.could_accept => {
             let finding = finding(Code::GapAccepted).due_entry(prev);
             match log.term_at(prev.index) {
-                Some(term) => finding.actual(term).subject(format!("its own entry there was from term {term}")),
-                None => finding.subject(format!("its log ended at index {}", log.last().index)),
+                Some(term) => {
+                    Box::new(finding.actual(term).subject(format!("its own entry there was from term {term}")))
+                }
+                None => Box::new(finding.subject(format!("its log ended at index {}", log.last().index))),
             }
         }
         (RaftMessage::Appended(reply), RequestSummary::Append { last, .. })
@@ -162,8 +166,8 @@ fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         {
             let lacks = open.lacks(log).unwrap_or(last);
             match log.term_at(lacks.index) {
-                Some(term) => finding(Code::ConflictKept).due_entry(lacks).actual(term),
-                None => finding(Code::EntriesNotAppended).due_entry(lacks).actual(log.last().index),
+                Some(term) => Box::new(finding(Code::ConflictKept).due_entry(lacks).actual(term)),
+                None => Box::new(finding(Code::EntriesNotAppended).due_entry(lacks).actual(log.last().index)),
             }
         }
         (RaftMessage::Appended(reply), RequestSummary::Append { .. }) if reply.success => {
@@ -172,7 +176,7 @@ fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
                 model.written.get(id).zip(own).is_some_and(|(written, own)| *written != own)
             };
             let Some(other) = open.brought().find(is_other) else { return Ok(()) };
-            finding(Code::CommandStoredDiffers).due_entry(other)
+            Box::new(finding(Code::CommandStoredDiffers).due_entry(other))
         }
         _ => return Ok(()),
     })

@@ -92,7 +92,7 @@ impl ServerTerms {
 
     /// For a server without views, checks that an outgoing message's term is not below one that it sent before its last
     /// restart. If the message is a reply, `asked` is the term of the request.
-    fn keeps_promise(&mut self, event: &MessageEvent<'_>, asked: Option<Term>) -> Result<(), Finding> {
+    fn keeps_promise(&mut self, event: &MessageEvent<'_>, asked: Option<Term>) -> Result<(), Box<Finding>> {
         let term = event.term();
         // A reply's term proves nothing if it is 0 or equals the request's term, since it may be unset or copied.
         let is_own_term = term > 0 && asked != Some(term);
@@ -109,7 +109,7 @@ impl ServerTerms {
             return Ok(());
         }
         let finding = Finding::of(Code::TermForgotten, event.from, event.at).term(promised).since(since);
-        Err(finding.subject(format!("term {term} or less")).evidence([since, event.at]))
+        Err(Box::new(finding.subject(format!("term {term} or less")).evidence([since, event.at])))
     }
 }
 
@@ -160,7 +160,7 @@ impl Watcher for Terms {
         _diff: &ViewDiff,
         view: &View,
         moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         if view.role == RoleName::Leader {
             self.servers.or_default(view.server).has_leader(model, moment);
         }
@@ -168,7 +168,7 @@ impl Watcher for Terms {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         let (term, moment) = (event.term(), event.at);
         let me = if event.leaves { event.from } else { event.to };
         let shows = model.server(me).last_view;
@@ -243,34 +243,33 @@ impl Watcher for Terms {
         if let Some(asked) = asked.filter(|_| is_reply) {
             // For a server that publishes views, `message_rules.rs` checks this more precisely.
             if accepts && asked < sent.0 && own.is_none() {
-                return Err(finding(Code::AcceptsInPastTerm, sent).actual(asked));
+                return Err(Box::new(finding(Code::AcceptsInPastTerm, sent).actual(asked)));
             }
             let must_adopt = asked > term && (accepts || event.answers_a_leader());
             if must_adopt && let Some(own) = own.filter(|own| *own < asked) {
                 let (code, actual) =
                     if accepts { (Code::AppendAcceptedInLowerTerm, own) } else { (Code::HigherTermNotAdopted, term) };
-                return Err(finding(code, (asked, moment))
-                    .actual(actual)
-                    .subject(request_of(event))
-                    .evidence([moment]));
+                return Err(Box::new(
+                    finding(code, (asked, moment)).actual(actual).subject(request_of(event)).evidence([moment]),
+                ));
             }
             let before = model.open(me, event.call).map_or(0, |open| open.term_before);
             if must_adopt || term < before || term < sent.0.max(received.0) && own.is_some_and(|own| own > term) {
                 let finding = finding(Code::ReplyTermStale, (own.unwrap_or(asked), moment));
-                return Err(finding.subject(request_of(event)).evidence([moment]));
+                return Err(Box::new(finding.subject(request_of(event)).evidence([moment])));
             }
         }
         if term < sent.0 {
-            return Err(finding(Code::MessageOfPastTerm, sent));
+            return Err(Box::new(finding(Code::MessageOfPastTerm, sent)));
         }
         if term < received.0 {
             let finding = finding(Code::HigherTermNotAdopted, received);
             // If the higher term came in a reply, blame the code that handled the reply, not the current sender.
             let Some((_, peer, request)) = terms.reply.filter(|(brought, ..)| *brought == received.0) else {
-                return Err(finding);
+                return Err(Box::new(finding));
             };
             let finding = finding.peer(peer).detail(format!(", in {peer}'s reply to {request}")).evidence([received.1]);
-            return Err(finding.place(model.server(me).sections.higher_reply).by_omission());
+            return Err(Box::new(finding.place(model.server(me).sections.higher_reply).by_omission()));
         }
         Ok(())
     }

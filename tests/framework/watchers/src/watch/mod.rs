@@ -78,8 +78,6 @@
 //!
 //! Boundary: the watchers observe published views, messages and disks. They do not depend on which test is running.
 
-#![expect(clippy::result_large_err, reason = "nearly every result is `Ok`, which writes none of those bytes")]
-
 mod applied_terms;
 mod apply_progress;
 mod batch_limit;

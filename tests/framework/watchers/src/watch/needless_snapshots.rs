@@ -19,7 +19,7 @@ pub(super) struct NeedlessSnapshots {
 
 impl Watcher for NeedlessSnapshots {
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if !event.leaves || !event.is_a_leaders() {
             return Ok(());
         }
@@ -35,7 +35,7 @@ impl Watcher for NeedlessSnapshots {
             return Ok(());
         }
         let finding = Finding::of(Code::NeedlessSnapshot, event.from, event.at).peer(event.to).term(request.term);
-        Err(finding.index(last.index).evidence([event.at]).by_omission())
+        Err(Box::new(finding.index(last.index).evidence([event.at]).by_omission()))
     }
 }
 

@@ -78,7 +78,13 @@ impl Watcher for RoleTransitions {
     }
 
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         let View { server: me, role, term, .. } = *view;
         let heard = self.servers.or_default(me);
         let Some(LastView { term: led, .. }) = diff.before.filter(|before| before.role == RoleName::Leader) else {
@@ -105,16 +111,16 @@ impl Watcher for RoleTransitions {
                 return Ok(());
             }
             let finding = Finding::of(Code::RemovedLeaderLeavesEarly, me, moment).term(led).index(own.index);
-            return Err(finding.subject(&own.configuration).evidence([moment]));
+            return Err(Box::new(finding.subject(&own.configuration).evidence([moment])));
         }
         let finding = Finding::of(Code::NeedlessStepDown, me, moment).term(led).subject(becomes).since(last);
         let has_had_replies = last > heard.since;
         let contact = if has_had_replies { "a majority was still replying" } else { "it had only been elected" };
-        Err(finding.detail(format!(", and {contact} at {}", at(last))).evidence([moment]))
+        Err(Box::new(finding.detail(format!(", and {contact} at {}", at(last))).evidence([moment])))
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if event.leaves {
             return Ok(());
         }

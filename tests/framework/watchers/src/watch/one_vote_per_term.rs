@@ -45,7 +45,13 @@ impl Watcher for OneVotePerTerm {
     }
 
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         match view.voted_for {
             Some(candidate) => {
                 if let Err(finding) = left_over(moment, model, diff.before, view) {
@@ -62,7 +68,7 @@ impl Watcher for OneVotePerTerm {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         match model.vote(event) {
             Some(vote) if event.leaves => {
                 let is_promised = !model.may_save_candidacy_later(event);
@@ -81,7 +87,7 @@ impl OneVotePerTerm {
         moment: Duration,
         before: Option<LastView>,
         view: &View,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         let View { server: voter, term, .. } = *view;
         let Some(before) = before.filter(|before| before.term == term) else { return Ok(()) };
         let is_given = |candidate: &ServerId| self.left_over.get(voter) != Some(&(term, *candidate));
@@ -89,14 +95,16 @@ impl OneVotePerTerm {
         let Some(candidate) = before.voted_for.filter(is_given).filter(counts) else { return Ok(()) };
         let vote = self.votes.get(&(voter, term));
         if let Some(vote) = vote.filter(|vote| vote.is_spare) {
-            return Err(vote.changed(voter, term, moment).subject("cleared that vote"));
+            return Err(Box::new(vote.changed(voter, term, moment).subject("cleared that vote")));
         }
         let since = vote.map_or(before.at, |vote| vote.since);
-        Err(Finding::of(Code::VoteTakenBack, voter, moment)
-            .peer(candidate)
-            .term(term)
-            .since(since)
-            .evidence([since, moment]))
+        Err(Box::new(
+            Finding::of(Code::VoteTakenBack, voter, moment)
+                .peer(candidate)
+                .term(term)
+                .since(since)
+                .evidence([since, moment]),
+        ))
     }
 
     fn votes_for(
@@ -106,7 +114,7 @@ impl OneVotePerTerm {
         me: ServerId,
         vote: (Term, ServerId),
         is_sent: bool,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         let (term, candidate) = vote;
         let is_spare = || model.leader_of(term).is_some_and(|leader| leader != me);
         let new = || Vote { candidate, since: now, was_sent: is_sent, is_spare: is_spare() };
@@ -125,11 +133,13 @@ impl OneVotePerTerm {
         }
         if first.is_spare {
             let what = if is_sent { "sent" } else { "recorded" };
-            return Err(first.changed(me, term, now).peer(candidate).subject(format!("{what} a vote for {candidate}")));
+            return Err(Box::new(
+                first.changed(me, term, now).peer(candidate).subject(format!("{what} a vote for {candidate}")),
+            ));
         }
         let finding = Finding::of(Code::SecondVote, me, now).peer(candidate).term(term).since(first.since);
         let finding = finding.actual(candidate.0.into()).expected(first.candidate.0.into());
-        Err(finding.evidence([first.since, now]).seen_from_outside(is_sent && first.was_sent))
+        Err(Box::new(finding.evidence([first.since, now]).seen_from_outside(is_sent && first.was_sent)))
     }
 }
 
@@ -148,7 +158,12 @@ impl Vote {
 ///
 /// Returns a finding if `view` has the same vote as `before`, but in a later term. A vote for itself in the very next
 /// term is allowed, because a server may vote first and become a candidate in its next critical section.
-fn left_over(moment: Duration, model: &ClusterModel, before: Option<LastView>, view: &View) -> Result<(), Finding> {
+fn left_over(
+    moment: Duration,
+    model: &ClusterModel,
+    before: Option<LastView>,
+    view: &View,
+) -> Result<(), Box<Finding>> {
     let View { server: voter, term, voted_for, .. } = *view;
     let is_kept = |before: &LastView| before.term < term && before.voted_for == voted_for;
     let (Some(before), Some(candidate)) = (before.filter(is_kept), voted_for) else { return Ok(()) };
@@ -158,7 +173,9 @@ fn left_over(moment: Duration, model: &ClusterModel, before: Option<LastView>, v
     }
     let finding = Finding::of(Code::VoteLeftOver, voter, moment).peer(candidate).term(term).actual(before.term);
     let why = format!(": {candidate} did not request a vote in term {term}");
-    Err(finding.detail(why).guess("the vote is not cleared when the term changes").evidence([before.at, moment]))
+    Err(Box::new(
+        finding.detail(why).guess("the vote is not cleared when the term changes").evidence([before.at, moment]),
+    ))
 }
 
 #[cfg(test)]

@@ -34,7 +34,7 @@ pub(super) struct Timers {
 
 impl Timers {
     #[cold]
-    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
         let limit = limit(model);
         self.due = moment + limit;
         for (me, _) in model.servers() {
@@ -50,7 +50,7 @@ impl Timers {
                 let finding = overdue(model, me, last_view, since, why, moment);
                 self.waits.remove(me);
                 self.due = moment;
-                return Err(finding);
+                return Err(Box::new(finding));
             }
             self.due = self.due.min((since + limit).max(moment + LATE));
         }
@@ -118,12 +118,18 @@ impl Watcher for Timers {
     }
 
     #[inline]
-    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
         if moment < self.due { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         let View { server: me, role, term, .. } = *view;
         let before = diff.before.map(|before| (before.role, before.term));
         let why = match role {
@@ -143,7 +149,7 @@ impl Watcher for Timers {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         let is_of_its_term = || model.asked(event.call).is_some_and(|asked| asked.term() >= event.term());
         let why = match event.payload {
             RaftMessage::RequestVote(_) => Some("it requested votes"),
@@ -173,7 +179,7 @@ mod tests {
 
     /// Returns the violation, if any, that is reported after S1 has been silent for `millis` ms. Before that, S1
     /// publishes the states `shown` (from 300 ms on, 1 ms apart) and handles `last`, a request and its reply.
-    fn judged(shown: &[View], last: Option<(RaftMessage<'_>, RaftMessage<'_>)>, millis: u64) -> Option<Finding> {
+    fn judged(shown: &[View], last: Option<(RaftMessage<'_>, RaftMessage<'_>)>, millis: u64) -> Option<Box<Finding>> {
         let (mut cluster, mut watcher) = (Cluster::new(2), Timers::default());
         watcher.begin_life(&cluster.model, S1, cluster.moment);
         cluster.moment += Duration::from_millis(300);

@@ -117,7 +117,7 @@ impl Watcher for Persisted {
 
     /// Checks the first state that a restarted server publishes: it must still have the term, vote and entries that it
     /// confirmed in messages before the crash. Entries may be missing only if a leader's request may have removed them.
-    fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
         let notes = self.notes.or_default(view.server);
         let server = model.server(view.server);
         let knows = OnDisk::read_in(view);
@@ -131,7 +131,7 @@ impl Watcher for Persisted {
         promises.extend(notes.entry.map(|(id, since)| (Promise::Entry(id), since)));
         for (promise, since) in promises {
             if let Some(knows) = lacks(&knows, &Log::default(), promise) {
-                return Err(forgotten(model, view.server, moment, promise, since, &knows));
+                return Err(Box::new(forgotten(model, view.server, moment, promise, since, &knows)));
             }
         }
         let Some((id, since)) = notes.entry else { return Ok(()) };
@@ -142,7 +142,7 @@ impl Watcher for Persisted {
             let promise = Promise::Entry(EntryId { term: entry.term, index });
             let now = knows.at(index).map_or(0, |now| now.term);
             let knows = format!("a different entry there, from term {now}");
-            return Err(forgotten(model, view.server, moment, promise, since, &knows));
+            return Err(Box::new(forgotten(model, view.server, moment, promise, since, &knows)));
         }
         Ok(())
     }
@@ -154,20 +154,20 @@ impl Watcher for Persisted {
         diff: &ViewDiff,
         view: &View,
         _moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         if let Some((first, _)) = diff.removed {
             // A conflicting snapshot replaces the whole log, which cancels all earlier acknowledgements.
             let first = if diff.was_at_base == Some(view.base.term) { first } else { 1 };
             self.removed(view.server, first, &model.server(view.server).log);
         }
         match &self.notes.or_default(view.server).unsaved {
-            Some((id, finding)) if model.server(view.server).log.contains(*id) => Err(finding.clone()),
+            Some((id, finding)) if model.server(view.server).log.contains(*id) => Err(Box::new(finding.clone())),
             _ => Ok(()),
         }
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if !event.leaves || model.is_volatile {
             return Ok(());
         }
@@ -190,7 +190,7 @@ impl Watcher for Persisted {
                     Promise::Entry(id) if is_unpublished => {
                         self.notes.or_default(event.from).unsaved = Some((id, finding))
                     }
-                    _ => return Err(finding),
+                    _ => return Err(Box::new(finding)),
                 }
             }
             self.note(event, promise);
@@ -312,7 +312,7 @@ mod tests {
         Cluster, S0, S1, ViewExt, append, id, install, installed, request_vote, rule_id, view, vote, yes,
     };
 
-    fn rule(judged: Result<(), Finding>) -> Option<&'static str> {
+    fn rule(judged: Result<(), Box<Finding>>) -> Option<&'static str> {
         judged.err().and_then(rule_id)
     }
 

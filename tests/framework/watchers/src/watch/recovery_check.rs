@@ -130,7 +130,7 @@ impl Watcher for RecoveryCheck {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         let is_suspect = model.lacks_views() && self.has_unsynced_term(model, event);
         if !event.leaves || model.is_volatile || !labsim::is_simulated() || !(self.is_drawn(event) || is_suspect) {
             return Ok(());
@@ -156,7 +156,7 @@ impl Watcher for RecoveryCheck {
                 if model.may_save_candidacy_later(event) {
                     // Make sure that the next request is checked too, since it may be sent after the unlock.
                     self.asked.or_default(server).clear();
-                    return Err(saved_late(event));
+                    return Err(Box::new(saved_late(event)));
                 }
                 // Without a view, the restored vote is unknown.
                 let lacks = if knows.is_shown { lacks } else { format!("term {}", knows.disk.term) };
@@ -164,9 +164,9 @@ impl Watcher for RecoveryCheck {
                     would_know(event, promise, &lacks, "checked by starting a server from a copy of its disk");
                 finding.rests_on_copy = true;
                 let finding = self.with_origin(finding, model, server, promise);
-                let Promise::Snapshot(last) = promise else { return Err(finding) };
+                let Promise::Snapshot(last) = promise else { return Err(Box::new(finding)) };
                 if !model.server(server).is_stale {
-                    return Err(unless_not_installed(model, server, last, finding));
+                    return Err(Box::new(unless_not_installed(model, server, last, finding)));
                 }
                 self.unsaved_snapshots.insert(server, (last, finding.located()));
             }
@@ -174,23 +174,29 @@ impl Watcher for RecoveryCheck {
         Ok(())
     }
 
-    fn begins(&mut self, _model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Finding> {
-        self.unsaved_snapshots.remove(view.server).map_or(Ok(()), |(_, finding)| Err(finding))
+    fn begins(&mut self, _model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Box<Finding>> {
+        self.unsaved_snapshots.remove(view.server).map_or(Ok(()), |(_, finding)| Err(Box::new(finding)))
     }
 
     #[inline]
-    fn repeats(&mut self, model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Finding> {
+    fn repeats(&mut self, model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Box<Finding>> {
         let Some((last, finding)) = self.unsaved_snapshots.remove(view.server) else { return Ok(()) };
-        Err(unless_not_installed(model, view.server, last, finding))
+        Err(Box::new(unless_not_installed(model, view.server, last, finding)))
     }
 
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, _: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        _: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         self.repeats(model, view, moment)
     }
 
     /// At sampled syncs, checks that the entries that a restart would recover match the server's current log.
-    fn synced(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) -> Result<(), Finding> {
+    fn synced(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) -> Result<(), Box<Finding>> {
         if model.is_volatile || !labsim::is_simulated() || !self.is_sync_drawn(model.server(server)) {
             return Ok(());
         }
@@ -203,7 +209,7 @@ impl Watcher for RecoveryCheck {
             let finding =
                 Finding::of(Code::DiskInconsistent, server, moment).index(index).subject(knows.disk.base.index);
             let detail = if stored.term == entry.term { "; the commands differ" } else { "" };
-            return Err(finding.detail(detail).actual(stored.term).expected(entry.term).evidence([moment]));
+            return Err(Box::new(finding.detail(detail).actual(stored.term).expected(entry.term).evidence([moment])));
         }
         Ok(())
     }
@@ -331,7 +337,7 @@ impl RecoveryCheck {
         model: &ClusterModel,
         server: ServerId,
         moment: Duration,
-    ) -> Result<Arc<RecoveredState>, Finding> {
+    ) -> Result<Arc<RecoveredState>, Box<Finding>> {
         let node = model.group.node(server);
         let version = disk::version_of(node);
         if let Some((model, knows)) = self.cache.get(server)
@@ -385,6 +391,7 @@ pub(super) fn trial_config() -> Config {
 
 /// Starts server `me` from the disk copy `image` in a separate simulation, and returns the state that it recovers. If
 /// `is_read_only` is true, changing the saved data is a failure, and the run is recorded to capture a stack trace.
+#[expect(clippy::result_large_err, reason = "the simulation costs far more than moving its result")]
 fn start(
     servers: usize,
     first_members: usize,
@@ -455,8 +462,8 @@ mod tests {
     /// Returns the finding of `check` when S0 has synced two entries, and a restart would yield `restored`.
     fn finding_of(
         restored: raft_interface::View,
-        check: fn(&mut RecoveryCheck, &mut Cluster) -> Result<(), Finding>,
-    ) -> Finding {
+        check: fn(&mut RecoveryCheck, &mut Cluster) -> Result<(), Box<Finding>>,
+    ) -> Box<Finding> {
         let outcome = simulate(Config::seed(1), move || {
             let node = Node::new("S0");
             node.disk().save(vec![1], Vec::new());

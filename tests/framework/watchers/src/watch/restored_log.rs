@@ -52,7 +52,7 @@ impl Watcher for RestoredLog {
         }
     }
 
-    fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
         let Some(past) = self.servers.get_mut(view.server).filter(|past| past.leads_from.is_some()) else {
             return Ok(());
         };
@@ -68,7 +68,7 @@ impl Watcher for RestoredLog {
                     format!("{} removed that entry at {}, but restored it from disk", view.server, at(removed.at))
                 }));
                 let place = labsim::disk::last_sync_of(model.group.node(view.server));
-                return Err(finding.notes(notes.collect()).place(place));
+                return Err(Box::new(finding.notes(notes.collect()).place(place)));
             }
             after = Some(entry.term);
         }
@@ -77,7 +77,13 @@ impl Watcher for RestoredLog {
     }
 
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         let Some((first, entries)) = &diff.removed else { return Ok(()) };
         let log = &model.server(view.server).log;
         // The preceding entry is unknown if a new snapshot has replaced it.

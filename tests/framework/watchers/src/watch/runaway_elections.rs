@@ -32,14 +32,14 @@ struct Window {
 impl RunawayElections {
     /// Counts a message, even if it looks like a pre-vote: a server that forgets to change its role sends those.
     #[inline]
-    pub(super) fn hear(&mut self, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    pub(super) fn hear(&mut self, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         match event.payload {
             RaftMessage::RequestVote(args) if event.leaves => self.count(event.from, args.term, event.at),
             _ => Ok(()),
         }
     }
 
-    fn count(&mut self, server: ServerId, term: Term, at: Duration) -> Result<(), Finding> {
+    fn count(&mut self, server: ServerId, term: Term, at: Duration) -> Result<(), Box<Finding>> {
         let window = self.windows.or_default(server);
         if term <= window.last_term {
             return Ok(());
@@ -54,7 +54,7 @@ impl RunawayElections {
         }
         let lasted = millis(at.saturating_sub(window.began)).max(1);
         let finding = Finding::of(Code::RunawayElections, server, at).term(term);
-        Err(finding.actual(window.elections).subject(lasted.to_string()).place(labsim::sync::last_section()))
+        Err(Box::new(finding.actual(window.elections).subject(lasted.to_string()).place(labsim::sync::last_section())))
     }
 }
 

@@ -93,7 +93,7 @@ impl Watcher for SendDeadline {
 
     /// Reports a leader whose deadline for sending its first heartbeats or a new entry has passed by the time `moment`.
     #[inline]
-    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
         if moment < self.next_check { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
@@ -104,7 +104,7 @@ impl Watcher for SendDeadline {
         _diff: &ViewDiff,
         view: &View,
         moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         if model.in_force(view.server).index != model.in_force_before(view.server).index {
             self.due.retain(|news| news.leader != view.server); // The configuration changed, so the peers may differ.
         }
@@ -115,7 +115,7 @@ impl Watcher for SendDeadline {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if event.leaves && !self.has_overlapped && event.is_a_leaders() {
             let last_open = self.sent.get((event.from, event.to)).and_then(|sent| sent.open.back());
             self.has_overlapped = last_open.is_some_and(|(_, since)| *since + CALL > event.at);
@@ -129,7 +129,7 @@ impl Watcher for SendDeadline {
 
 impl SendDeadline {
     #[cold]
-    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
         let allowed = allowed_delay(model);
         while let Some(at) = self.due.iter().position(|news| news.grown + allowed < moment) {
             let news = self.due.remove(at);
@@ -154,7 +154,7 @@ impl SendDeadline {
             if model.server(news.leader).last_view.is_some_and(|last_view| last_view.leads(news.term))
                 && let Some(peer) = model.peers(news.leader).find(|peer| !has_sent(peer))
             {
-                return Err(self.breach(model, &news, peer, moment));
+                return Err(Box::new(self.breach(model, &news, peer, moment)));
             }
         }
         self.next_check = self.due.iter().map(|news| news.grown).fold(moment, Duration::min) + allowed;
@@ -279,7 +279,7 @@ mod tests {
     use Event::{Answered, Crashes, Follows, Has, Installed, Rejected, Sends};
     use testbed::check::Rule;
 
-    fn judged(events: &[(u64, Event)], until: u64) -> Option<Finding> {
+    fn judged(events: &[(u64, Event)], until: u64) -> Option<Box<Finding>> {
         let mut cluster = Cluster::new(3);
         cluster.model.allow(Duration::from_millis(10) / THREADS_IN_A_ROW);
         let mut watcher = SendDeadline::default();
@@ -421,7 +421,7 @@ mod tests {
 
     /// Returns the finding, if any, when S0 has an unanswered call to S2 from term 2, wins term 3, and sends its first
     /// heartbeat to S1 immediately but to S2 only after `millis` ms.
-    fn first_heartbeat_after(millis: u64, slack_ms: u64) -> Option<Finding> {
+    fn first_heartbeat_after(millis: u64, slack_ms: u64) -> Option<Box<Finding>> {
         let mut cluster = Cluster::new(3);
         cluster.model.allow(Duration::from_millis(slack_ms));
         let mut watcher = SendDeadline::default();

@@ -38,7 +38,7 @@ struct Search {
 
 impl Watcher for Backtracking {
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if !event.leaves || !matches!(event.payload, RaftMessage::Appended(reply) if !reply.success) {
             return Ok(());
         }
@@ -62,7 +62,7 @@ impl Watcher for Backtracking {
         }
         let finding = Finding::of(Code::SlowBacktracking, event.to, event.at).peer(event.from).term(term);
         let finding = finding.actual(REJECTIONS_MAX).since(search.since).evidence([search.since, event.at]);
-        Err(finding.by_omission().detail(": skip the whole conflicting term after a rejection"))
+        Err(Box::new(finding.by_omission().detail(": skip the whole conflicting term after a rejection")))
     }
 }
 

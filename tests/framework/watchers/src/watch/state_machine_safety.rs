@@ -74,16 +74,18 @@ impl Applies {
         server: ServerId,
         index: Index,
         command: &Bytes,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         let due = self.last(server) + 1;
         if index != due {
             let own = if index > due { self.explain(due) } else { String::new() };
-            return Err(Finding::of(Code::ApplyOutOfOrder, server, moment)
-                .index(index)
-                .actual(index)
-                .expected(due)
-                .guess_if(!own.is_empty(), Self::NO_OP_GUESS)
-                .detail(own));
+            return Err(Box::new(
+                Finding::of(Code::ApplyOutOfOrder, server, moment)
+                    .index(index)
+                    .actual(index)
+                    .expected(due)
+                    .guess_if(!own.is_empty(), Self::NO_OP_GUESS)
+                    .detail(own),
+            ));
         }
         self.last[slot(server)] = index;
         self.restored.remove(&server);
@@ -107,7 +109,7 @@ impl Applies {
         self.snapshots.insert(self.last(server));
     }
 
-    fn agree(&mut self, moment: Duration, server: ServerId, index: Index, command: &Bytes) -> Result<(), Finding> {
+    fn agree(&mut self, moment: Duration, server: ServerId, index: Index, command: &Bytes) -> Result<(), Box<Finding>> {
         let Some((first, by, since)) = item_after(&self.agreed, 0, index) else {
             // Copy the bytes. Tests count the commands that are still in memory, and a clone would keep this one alive.
             self.agreed.push((Bytes::copy_from_slice(command), server, moment));
@@ -121,39 +123,54 @@ impl Applies {
         let [first, second] = show_both(first, command);
         let (then, now) = (at(*since), at(moment));
         let finding = Finding::of(Code::CommandsAppliedDiffer, server, moment).peer(*by).index(index).since(*since);
-        Err(finding.detail(format!(": {by} applied {first} at {then}, but {server} applied {second} at {now}")))
+        Err(Box::new(
+            finding.detail(format!(": {by} applied {first} at {then}, but {server} applied {second} at {now}")),
+        ))
     }
 
     /// Records that a service installs the snapshot `data` taken at `index`. Checks that this moves the service
     /// forward, and that the snapshot holds the commands applied up to there. A snapshot that changes nothing is
     /// a warning.
-    pub fn install(&mut self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Finding> {
+    pub fn install(
+        &mut self,
+        moment: Duration,
+        server: ServerId,
+        index: Index,
+        data: &[u8],
+    ) -> Result<(), Box<Finding>> {
         let last = self.last(server);
         let is_its_own = self.restored.remove(&server) && index == last;
         let finding = |code| Finding::of(code, server, moment).index(index).expected(last);
         if index < last {
-            return Err(finding(Code::SnapshotBehindService));
+            return Err(Box::new(finding(Code::SnapshotBehindService)));
         }
         // A server that has never saved a snapshot may deliver an empty one.
         if index > 0 || !data.is_empty() {
             self.check_snapshot(moment, server, index, data)?;
         }
         self.last[slot(server)] = index;
-        if index == last && !is_its_own { Err(finding(Code::SnapshotRepeated)) } else { Ok(()) }
+        if index == last && !is_its_own { Err(Box::new(finding(Code::SnapshotRepeated))) } else { Ok(()) }
     }
 
-    fn check_snapshot(&self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Finding> {
+    fn check_snapshot(
+        &self,
+        moment: Duration,
+        server: ServerId,
+        index: Index,
+        data: &[u8],
+    ) -> Result<(), Box<Finding>> {
         // Comparing bytes is much cheaper than decoding. A recorded run still decodes, because that emits an event.
         if !labsim::record::is_on() && index <= self.highest() && data == self.snapshot_at(index) {
             return Ok(());
         }
-        let wrong = |what: String| Err(Finding::of(Code::SnapshotDiffers, server, moment).index(index).subject(what));
+        let wrong =
+            |what: String| Err(Box::new(Finding::of(Code::SnapshotDiffers, server, moment).index(index).subject(what)));
         let Ok((payload, commands)) = labrpc::decode::<(Index, Vec<Bytes>)>(data) else {
             return wrong(if data.is_empty() { "was empty" } else { "was not written by a service" }.to_owned());
         };
         if payload != index || commands.len() as Index != index {
             let subject = format!("actually ended at index {payload} and contained {} commands", commands.len());
-            return wrong(subject).map_err(|finding| finding.actual(payload));
+            return wrong(subject).map_err(|finding| Box::new(finding.actual(payload)));
         }
         for (at_index, (command, agreed)) in (1..).zip(commands.iter().zip(&self.agreed)) {
             let (first, by, since) = agreed;
@@ -281,7 +298,7 @@ mod tests {
         applies
     }
 
-    fn rule(result: Result<(), Finding>) -> Option<&'static str> {
+    fn rule(result: Result<(), Box<Finding>>) -> Option<&'static str> {
         result.err()?.rule.map(Rule::id)
     }
 
@@ -329,7 +346,7 @@ mod tests {
     fn a_service_is_harmed_only_if_it_loses_a_clients_command_2d() {
         let (mut applies, at) = (applied(), Duration::ZERO);
         let (snapshot, harm) =
-            (applies.write_snapshot(A), |judged: Result<(), Finding>| Harm::of(&judged.unwrap_err()));
+            (applies.write_snapshot(A), |judged: Result<(), Box<Finding>>| Harm::of(&judged.unwrap_err()));
         assert_eq!(harm(applies.install(at, A, 2, &snapshot)), None);
         assert_eq!(harm(applies.install(at, A, 1, &snapshot)), Some(Harm::LostCommand));
         assert_eq!(harm(applies.receive(at, A, 4, &command("z"))), None, "no client has offered entry 3");

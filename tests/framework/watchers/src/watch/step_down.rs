@@ -53,12 +53,12 @@ impl Watcher for StepDown {
     }
 
     #[inline]
-    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
         if self.due.is_empty() { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
     #[inline]
-    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
         if self.due.is_empty() {
             return Ok(());
         }
@@ -75,7 +75,7 @@ impl Watcher for StepDown {
         _diff: &ViewDiff,
         view: &View,
         moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         let View { server, role, term, voted_for, .. } = *view;
         if role != RoleName::Follower && voted_for != Some(server) {
             self.due.push_back(HigherTerm {
@@ -92,7 +92,7 @@ impl Watcher for StepDown {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         let asks_as = match event.payload {
             RaftMessage::Vote(_) => Some(RoleName::Candidate),
             RaftMessage::Appended(_) | RaftMessage::Installed(_) => Some(RoleName::Leader),
@@ -113,7 +113,7 @@ impl Watcher for StepDown {
 impl StepDown {
     /// Reports a server that has still not stepped down for a higher term when its time is up.
     #[cold]
-    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
         while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + PROMPT + model.slack() <= moment)
         {
             self.due.pop_front();
@@ -125,7 +125,7 @@ impl StepDown {
             let Some(last_view) = model.server(server).last_view else { continue };
             let has_voted = by == server && last_view.voted_for == Some(server);
             if (last_view.role, last_view.term) == (role, own) && !has_voted {
-                return Err(answer.finding(model, moment));
+                return Err(Box::new(answer.finding(model, moment)));
             }
         }
         Ok(())

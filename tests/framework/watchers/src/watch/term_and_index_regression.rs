@@ -19,7 +19,13 @@ pub(super) struct Monotone;
 
 impl Watcher for Monotone {
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         let Some(before) = diff.before else { return Ok(()) };
         let View { server: me, commit_index, last_applied, base, .. } = *view;
         let server = model.server(me);
@@ -54,9 +60,9 @@ impl Watcher for Monotone {
         });
         if is_past_commit && fall.as_ref().is_none_or(|fall| fall.class() == Class::Warning) {
             let finding = Finding::of(Code::AppliedPastCommit, me, moment).term(view.term).index(last_applied);
-            return Err(finding.actual(last_applied).expected(committed).evidence([moment]));
+            return Err(Box::new(finding.actual(last_applied).expected(committed).evidence([moment])));
         }
-        fall.map_or(Ok(()), Err)
+        fall.map(Box::new).map_or(Ok(()), Err)
     }
 }
 

@@ -1,5 +1,6 @@
 //! Fixtures for the watchers' unit tests: a scripted cluster, and builders for server states (`View`) and messages.
 
+use std::borrow::Borrow;
 use std::time::Duration;
 
 use raft_interface::{
@@ -15,8 +16,8 @@ pub(super) const S0: ServerId = ServerId(0);
 pub(super) const S1: ServerId = ServerId(1);
 pub(super) const S2: ServerId = ServerId(2);
 
-pub(super) fn rule_id(finding: Finding) -> Option<&'static str> {
-    finding.rule.map(Rule::id)
+pub(super) fn rule_id(finding: impl Borrow<Finding>) -> Option<&'static str> {
+    finding.borrow().rule.map(Rule::id)
 }
 
 pub(super) fn id(term: Term, index: Index) -> EntryId {
@@ -144,7 +145,7 @@ impl Cluster {
     }
 
     /// Publishes a server's state, and lets `watcher` check it.
-    pub(super) fn show(&mut self, watcher: &mut dyn Watcher, view: &View) -> Result<(), Finding> {
+    pub(super) fn show(&mut self, watcher: &mut dyn Watcher, view: &View) -> Result<(), Box<Finding>> {
         let diff = self.publish(view);
         watcher.observe(&self.model, &diff, view, self.moment)
     }
@@ -190,7 +191,7 @@ pub(super) fn message_event(from: u32, to: u32, leaves: bool, payload: RaftMessa
 }
 
 /// Lets `watcher` check one published state, with nothing else known about the server.
-pub(super) fn see(watcher: &mut dyn Watcher, moment: Duration, view: &View) -> Result<(), Finding> {
+pub(super) fn see(watcher: &mut dyn Watcher, moment: Duration, view: &View) -> Result<(), Box<Finding>> {
     watcher.observe(&ClusterModel::new(9), &ViewDiff::default(), view, moment)
 }
 

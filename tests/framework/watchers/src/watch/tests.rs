@@ -26,15 +26,15 @@ struct Play {
 
 /// Runs the test script `steps` against all watchers. Returns the codes of the warnings, and the code of the finding
 /// that ended the script, if any.
-fn play(steps: impl FnOnce(&mut Play) -> Result<(), Finding> + Send + 'static) -> (Vec<Code>, Option<Code>) {
+fn play(steps: impl FnOnce(&mut Play) -> Result<(), Box<Finding>> + Send + 'static) -> (Vec<Code>, Option<Code>) {
     let (warnings, end) = findings(Strictness::Lenient, steps);
     (warnings.iter().map(|warning| warning.code).collect(), end.map(|end| end.code))
 }
 
 fn findings(
     strictness: Strictness,
-    steps: impl FnOnce(&mut Play) -> Result<(), Finding> + Send + 'static,
-) -> (Vec<Finding>, Option<Finding>) {
+    steps: impl FnOnce(&mut Play) -> Result<(), Box<Finding>> + Send + 'static,
+) -> (Vec<Finding>, Option<Box<Finding>>) {
     let outcome = simulate(Config::seed(0), move || {
         let log = FindingLog::new(strictness);
         log.install();
@@ -56,12 +56,18 @@ impl Play {
     }
 
     /// Publishes `view`, which has the server's whole log, and lets all watchers judge it.
-    fn show(&mut self, view: View) -> Result<(), Finding> {
+    fn show(&mut self, view: View) -> Result<(), Box<Finding>> {
         let view = test_fixtures::with_changes_only(self.watchers.model.server(view.server), &view);
         self.watchers.judge_view(labsim::elapsed(), &view)
     }
 
-    fn travel(&mut self, call: u64, from: ServerId, to: ServerId, payload: RaftMessage<'_>) -> Result<(), Finding> {
+    fn travel(
+        &mut self,
+        call: u64,
+        from: ServerId,
+        to: ServerId,
+        payload: RaftMessage<'_>,
+    ) -> Result<(), Box<Finding>> {
         let event = |leaves| MessageEvent { at: labsim::elapsed(), call, from, to, leaves, payload, own: &() };
         self.watchers.judge_message(&event(true))?;
         self.watchers.judge_message(&event(false))
@@ -74,7 +80,7 @@ impl Play {
         request: RaftMessage<'_>,
         then: View,
         reply: RaftMessage<'_>,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         self.calls += 1;
         let to = then.server;
         self.travel(self.calls, from, to, request)?;
@@ -83,7 +89,7 @@ impl Play {
     }
 
     /// Makes S0 win term 1 with the vote of S1, which sends `reply`.
-    fn elect(&mut self, reply: RequestVoteReply) -> Result<(), Finding> {
+    fn elect(&mut self, reply: RequestVoteReply) -> Result<(), Box<Finding>> {
         self.pass(300);
         self.show(candidate(S0, 1))?;
         self.call(
@@ -96,7 +102,7 @@ impl Play {
     }
 
     /// Makes S0 the leader of term 1, and has it replicate two entries to S1 and commit them.
-    fn replicate(&mut self) -> Result<(), Finding> {
+    fn replicate(&mut self) -> Result<(), Box<Finding>> {
         self.elect(vote(1))?;
         self.show(leader(&[1, 1]))?;
         let request = append(1, S0, id(0, 0), &[1, 1]);

@@ -77,7 +77,7 @@ impl Rejects {
         model: &ClusterModel,
         event: &MessageEvent<'_>,
         open: &PendingRequest,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         let (RequestSummary::Append { term, prev, .. }, Some(sent)) = (open.asked, model.asked_at(event.call)) else {
             return Ok(());
         };
@@ -94,7 +94,7 @@ impl Rejects {
         let first = std::mem::take(&mut self.appends).first;
         let finding =
             Finding::of(Code::AppendRefused, me, event.at).peer(leader).term(term).due_entry(prev).since(first);
-        Err(finding.subject(show_entry(prev)).detail(in_snapshot).evidence([first, event.at]))
+        Err(Box::new(finding.subject(show_entry(prev)).detail(in_snapshot).evidence([first, event.at])))
     }
 
     #[cold]
@@ -103,7 +103,7 @@ impl Rejects {
         model: &ClusterModel,
         event: &MessageEvent<'_>,
         open: &PendingRequest,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         let RequestSummary::Vote { term, last, .. } = open.asked else { return Ok(()) };
         let (me, candidate, server) = (event.from, event.to, model.server(event.from));
         let is_free = server.last_view.is_some_and(|last_view| last_view.term == term && last_view.voted_for.is_none());
@@ -124,7 +124,7 @@ impl Rejects {
             show_entry(server.log.last())
         );
         let finding = Finding::of(Code::VoteRefused, me, event.at).peer(candidate).term(term).since(first);
-        Err(finding.detail(logs).evidence([first, event.at]))
+        Err(Box::new(finding.detail(logs).evidence([first, event.at])))
     }
 }
 
@@ -144,7 +144,7 @@ impl Watcher for Rejections {
         diff: &ViewDiff,
         view: &View,
         moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         if view.role == RoleName::Leader || diff.before.is_some_and(|before| before.role == RoleName::Leader) {
             self.servers.or_default(view.server).heard = moment;
         }
@@ -152,7 +152,7 @@ impl Watcher for Rejections {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if !event.leaves {
             if event.is_a_leaders() {
                 self.servers.or_default(event.to).heard = event.at;

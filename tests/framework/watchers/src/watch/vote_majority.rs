@@ -66,7 +66,7 @@ struct DoubtfulVote {
 
 impl Watcher for Quorum {
     #[inline]
-    fn repeats(&mut self, _model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Finding> {
+    fn repeats(&mut self, _model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Box<Finding>> {
         if !self.doubtful.is_empty() {
             self.note_view(view);
         }
@@ -75,7 +75,13 @@ impl Watcher for Quorum {
 
     /// Checks a leader's votes as soon as its view shows the new role, which may be before it sends anything.
     #[inline]
-    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
+    fn observe(
+        &mut self,
+        model: &ClusterModel,
+        diff: &ViewDiff,
+        view: &View,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         self.note_view(view);
         if view.role == RoleName::Leader {
             self.judge(model, view.term, view.server, moment)?;
@@ -84,7 +90,7 @@ impl Watcher for Quorum {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if !event.leaves {
             self.arrives(model, event);
             return Ok(());
@@ -123,7 +129,13 @@ impl Quorum {
         });
     }
 
-    fn judge(&mut self, model: &ClusterModel, term: Term, leader: ServerId, moment: Duration) -> Result<(), Finding> {
+    fn judge(
+        &mut self,
+        model: &ClusterModel,
+        term: Term,
+        leader: ServerId,
+        moment: Duration,
+    ) -> Result<(), Box<Finding>> {
         // The latest leader sends nearly all requests, so check for it before searching the set.
         if self.leaders.last() == Some(&(term, leader)) {
             return Ok(());
@@ -138,7 +150,7 @@ impl Quorum {
         term: Term,
         leader: ServerId,
         moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         // The leader's own vote always counts, but only a request or a view shows that it was cast.
         let mut voters = self.votes.get(&(term, leader)).cloned().unwrap_or_default();
         let shows_own_vote = |view: LastView| (view.term, view.voted_for) == (term, Some(leader));
@@ -152,9 +164,9 @@ impl Quorum {
         }
         let finding = |code| Finding::of(code, leader, moment).term(term).actual(votes as u64).evidence([moment]);
         if let Some((rule, how)) = model.miscount(leader, own, |server| voters.contains(&server)) {
-            return Err(finding(Code::WrongMajority)
-                .rule(rule)
-                .subject(format!("won the election for term {term} {how}")));
+            return Err(Box::new(
+                finding(Code::WrongMajority).rule(rule).subject(format!("won the election for term {term} {how}")),
+            ));
         }
         let count = own.configuration.members().count();
         let own_vote = if has_own_vote { ", including its own" } else { ", even if its own is counted" };
@@ -163,7 +175,7 @@ impl Quorum {
             own.by_majority(|server| voters.contains(&server) || late.arrivals.contains_key(&server))
         };
         let Some(late) = self.late.get(leader).filter(|late| late.election == term && completes_majority(late)) else {
-            return Err(finding(Code::TooFewVotes).detail(self.earlier_votes(term, leader, &voters)));
+            return Err(Box::new(finding(Code::TooFewVotes).detail(self.earlier_votes(term, leader, &voters))));
         };
         let mut finding = finding(Code::StaleVotesCounted);
         for (voter, (asked, arrival)) in late.arrivals.iter().filter(|(voter, _)| !voters.contains(voter)) {
@@ -172,7 +184,7 @@ impl Quorum {
         }
         // Blame stale votes only if the last vote to arrive was stale. Otherwise the candidate may have ignored them,
         // and a vote threshold that is too low explains the win just as well.
-        Err(finding.guess_if(late.is_last, "the candidate counts late votes from another term"))
+        Err(Box::new(finding.guess_if(late.is_last, "the candidate counts late votes from another term")))
     }
 
     /// Lists the servers that are not among the `voters` of `term`, but have voted for `leader` in an earlier term.
@@ -192,12 +204,12 @@ impl Quorum {
         diff: &ViewDiff,
         view: &View,
         moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         let View { server: me, role, term: next, .. } = *view;
         let Some(LastView { role: before, term, .. }) = diff.before else { return Ok(()) };
         let is_its_own = |vote: Option<ServerId>| vote == Some(me) && !self.leaders.contains(&(next, me));
         if (before, role, next) == (RoleName::Follower, RoleName::Candidate, term) && !is_its_own(view.voted_for) {
-            return Err(Finding::of(Code::CandidateInOldTerm, me, moment).term(term).evidence([moment]));
+            return Err(Box::new(Finding::of(Code::CandidateInOldTerm, me, moment).term(term).evidence([moment])));
         }
         let has_led = || self.leaders.contains(&(term, me));
         if (before, role) != (RoleName::Candidate, RoleName::Candidate) || next != term + 1 || has_led() {
@@ -212,14 +224,14 @@ impl Quorum {
             let (rule, why) = model.other_configuration(me);
             let finding = Finding::of(Code::MemberNeglected, me, moment).rule(rule).term(next).evidence([last, moment]);
             let subject = format!("started another election despite winning a majority in term {term}");
-            return Err(finding.subject(subject).detail(format!("; {why}")));
+            return Err(Box::new(finding.subject(subject).detail(format!("; {why}"))));
         }
         // The count omits the votes that the candidate may not have seen.
         let at_least = if count < model.count() { "at least " } else { "" };
         let subject = format!("{at_least}{count} of {} votes in term {term}, including its own", model.count());
         let finding = Finding::of(Code::MajorityNotUsed, me, moment).term(next).actual(count as u64).subject(subject);
         let why = format!("; it should have become the leader by {}", at(last));
-        Err(finding.since(last).detail(why).evidence([last, moment]))
+        Err(Box::new(finding.since(last).detail(why).evidence([last, moment])))
     }
 
     /// Records a granted vote when its reply reaches the candidate. A vote for another term than that of the
@@ -253,7 +265,7 @@ mod tests {
     use testbed::check::Rule;
 
     /// Returns the watcher's verdict when S0, one of five servers, leads term 3 with the votes of `voters`.
-    fn led_with(voters: &[u32]) -> Result<(), Finding> {
+    fn led_with(voters: &[u32]) -> Result<(), Box<Finding>> {
         let (mut watcher, model) = (Quorum::default(), ClusterModel::new(5));
         let asks = RequestVoteArgs { term: 3, candidate: ServerId(0), last: EntryId::default() };
         let vote = RequestVoteReply { term: 3, granted: true };
@@ -404,7 +416,7 @@ mod tests {
 
     /// Returns the finding when S0, one of five servers, becomes the leader of term 3 after `votes` reach it 10 ms
     /// apart. Each vote is given as the voter and the request's term. All replies carry term 2.
-    fn win_after(votes: &[(ServerId, Term)]) -> Finding {
+    fn win_after(votes: &[(ServerId, Term)]) -> Box<Finding> {
         let (mut cluster, mut watcher) = (Cluster::new(5), Quorum::default());
         (cluster.model, cluster.moment) = (ClusterModel::new(5), Duration::ZERO);
         let asks = request_vote(3, S0, id(0, 0));

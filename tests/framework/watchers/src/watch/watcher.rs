@@ -25,6 +25,8 @@ use testbed::check::Finding;
 /// The run continues after a warning, so a watcher must update its state before returning one. If an event causes both
 /// a warning and a more severe finding, the watcher returns the more severe one.
 ///
+/// A finding is boxed because it is large. Room for one in every result would slow down the checks that find nothing.
+///
 /// `model` already includes the current event, unless a method's documentation says otherwise.
 ///
 /// Implementations of `observe` and `hear` are marked `#[inline]`, because most of them return almost immediately for
@@ -41,19 +43,19 @@ pub(crate) trait Watcher: Debug + Send {
     fn begin_life(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
     /// Called when a server first publishes its state after a start. `model` still has the log from before the restart.
-    fn begins(&mut self, _model: &ClusterModel, _view: &View, _moment: Duration) -> Result<(), Finding> {
+    fn begins(&mut self, _model: &ClusterModel, _view: &View, _moment: Duration) -> Result<(), Box<Finding>> {
         Ok(())
     }
 
     /// Called as time passes, so that the watcher can report a server that has missed a deadline by `moment`.
-    fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> Result<(), Finding> {
+    fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> Result<(), Box<Finding>> {
         Ok(())
     }
 
     /// Called when a server publishes the same state again, as most critical sections do. Only its election deadline
     /// may differ.
     #[inline]
-    fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> Result<(), Finding> {
+    fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> Result<(), Box<Finding>> {
         self.check_due(model, moment)
     }
 
@@ -64,7 +66,7 @@ pub(crate) trait Watcher: Debug + Send {
         _diff: &ViewDiff,
         _view: &View,
         _moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         Ok(())
     }
 
@@ -75,7 +77,7 @@ pub(crate) trait Watcher: Debug + Send {
     }
 
     /// Called when a Raft message leaves its sender, and again when it arrives.
-    fn hear(&mut self, _model: &ClusterModel, _event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, _model: &ClusterModel, _event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         Ok(())
     }
 
@@ -87,7 +89,7 @@ pub(crate) trait Watcher: Debug + Send {
     fn timeout_now(&mut self, _server: ServerId) {}
 
     /// Called after a server's disk was synced.
-    fn synced(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) -> Result<(), Finding> {
+    fn synced(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) -> Result<(), Box<Finding>> {
         Ok(())
     }
 
@@ -102,7 +104,7 @@ pub(crate) trait Watcher: Debug + Send {
         _server: ServerId,
         _id: EntryId,
         _moment: Duration,
-    ) -> Result<(), Finding> {
+    ) -> Result<(), Box<Finding>> {
         Ok(())
     }
 }

@@ -44,7 +44,7 @@ fn state(watcher: &mut ElectionTimeout) -> &mut ServerState {
     watcher.servers.or_default(ServerId(0))
 }
 
-fn judged(steps: &[Event]) -> Result<(), Finding> {
+fn judged(steps: &[Event]) -> Result<(), Box<Finding>> {
     let (mut watcher, model) = (ElectionTimeout::default(), ClusterModel::new(3));
     for (call, step) in (1..).zip(steps) {
         let at = |millis, event| MessageEvent { at: Duration::from_millis(millis), call, ..event };

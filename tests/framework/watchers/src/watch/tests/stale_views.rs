@@ -17,7 +17,7 @@ fn nodes() -> [Node; 2] {
 }
 
 /// Lets S1 acknowledge an entry before its critical section ends.
-fn acknowledge_early(play: &mut Play, has_disk: bool) -> Result<(), Finding> {
+fn acknowledge_early(play: &mut Play, has_disk: bool) -> Result<(), Box<Finding>> {
     play.elect(vote(1))?;
     play.show(leader(&[1]))?;
     play.travel(7, S0, S1, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[1])))?;
@@ -52,13 +52,13 @@ fn a_reply_is_compared_with_the_disk_as_it_is_when_the_reply_leaves() {
 
 /// Lets S1 ask S2 for its vote in term 1 during the critical section that begins the candidacy, before any sync. (The
 /// scripted servers have no real disks, and under this seed only the disk of S0 is probed.)
-fn request_vote_early(play: &mut Play) -> Result<(), Finding> {
+fn request_vote_early(play: &mut Play) -> Result<(), Box<Finding>> {
     play.watchers.model.is_volatile = false;
     play.pass(300);
     in_section(nodes()[1], || play.travel(1, S1, S2, RaftMessage::RequestVote(&request_vote(1, S1, id(0, 0)))))
 }
 
-fn save(play: &mut Play, server: ServerId) -> Result<(), Finding> {
+fn save(play: &mut Play, server: ServerId) -> Result<(), Box<Finding>> {
     play.watchers.written(server, false);
     play.watchers.judge_sync(labsim::elapsed(), server)
 }

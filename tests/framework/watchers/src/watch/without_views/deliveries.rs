@@ -26,7 +26,7 @@ pub(in crate::watch) struct Deliveries {
 }
 
 impl Watcher for Deliveries {
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         match event.payload {
             RaftMessage::AppendEntries(args) if event.leaves => {
                 self.leaders.insert(event.from);
@@ -53,7 +53,13 @@ impl Watcher for Deliveries {
         self.has_other_transfers |= self.leaders.contains(&server);
     }
 
-    fn applies(&mut self, model: &ClusterModel, server: ServerId, id: EntryId, at: Duration) -> Result<(), Finding> {
+    fn applies(
+        &mut self,
+        model: &ClusterModel,
+        server: ServerId,
+        id: EntryId,
+        at: Duration,
+    ) -> Result<(), Box<Finding>> {
         self.check_commit(model, server, id.index, at)
     }
 }
@@ -76,21 +82,27 @@ impl Deliveries {
         }
     }
 
-    fn check_commit(&self, model: &ClusterModel, server: ServerId, index: Index, at: Duration) -> Result<(), Finding> {
+    fn check_commit(
+        &self,
+        model: &ClusterModel,
+        server: ServerId,
+        index: Index,
+        at: Duration,
+    ) -> Result<(), Box<Finding>> {
         // Without views, it is unknown which configuration a leader uses.
         if index <= self.committable || self.leaders.is_empty() || self.has_other_transfers || model.has_changes() {
             return Ok(());
         }
-        Err(Finding::of(Code::CommitUnjustified, server, at).index(index).evidence([at]))
+        Err(Box::new(Finding::of(Code::CommitUnjustified, server, at).index(index).evidence([at])))
     }
 
-    fn check_prev(&self, model: &ClusterModel, reply: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn check_prev(&self, model: &ClusterModel, reply: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         let Some(RequestSummary::Append { term, prev, .. }) = model.asked(reply.call) else { return Ok(()) };
         let in_snapshot = self.snapshots.get(reply.from).copied().unwrap_or(0);
         if self.has_other_transfers || prev.index <= in_snapshot.max(self.highest(model, reply.from, prev.term)) {
             return Ok(());
         }
         let finding = Finding::of(Code::GapAccepted, reply.from, reply.at).peer(reply.to).term(term).due_entry(prev);
-        Err(finding.subject("it had never received that entry").evidence([reply.at]))
+        Err(Box::new(finding.subject("it had never received that entry").evidence([reply.at])))
     }
 }

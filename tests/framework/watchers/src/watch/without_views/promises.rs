@@ -63,7 +63,7 @@ impl Occasion {
 }
 
 impl Watcher for Promises {
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
         if !event.leaves {
             self.note_arrival(model, event);
             return Ok(());
@@ -79,7 +79,7 @@ impl Watcher for Promises {
                 if let Some((entry, since)) = binding.filter(|(entry, _)| last < *entry) {
                     let finding = Finding::of(Code::VoteForShorterLog, event.from, event.at).peer(event.to).term(term);
                     let acknowledged = format!("it had acknowledged entry {}", of_term(entry));
-                    return Err(finding.seen_entry(last).subject(acknowledged).evidence([since, event.at]));
+                    return Err(Box::new(finding.seen_entry(last).subject(acknowledged).evidence([since, event.at])));
                 }
                 // A vote in a term that already has a leader cannot affect the election, so it need not be saved.
                 if model.leader_of(term).is_some() {
@@ -115,7 +115,7 @@ impl Watcher for Promises {
         self.sample(model, event.from, occasion)
     }
 
-    fn synced(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) -> Result<(), Finding> {
+    fn synced(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) -> Result<(), Box<Finding>> {
         self.syncs.insert(server, moment);
         let Obligations { entry, snapshot, .. } = *self.obligations.or_default(server);
         let occasion = if snapshot > entry { Occasion::SyncAfterSnapshot } else { Occasion::Sync };
@@ -156,7 +156,7 @@ impl Promises {
         }
     }
 
-    fn sample(&mut self, model: &ClusterModel, server: ServerId, occasion: Occasion) -> Result<(), Finding> {
+    fn sample(&mut self, model: &ClusterModel, server: ServerId, occasion: Occasion) -> Result<(), Box<Finding>> {
         if model.is_volatile || model.has_changes() || !labsim::is_simulated() {
             return Ok(());
         }
@@ -171,7 +171,7 @@ impl Promises {
         let Some(requester) = self.requester.clone().filter(|_| is_judged || is_recorded) else { return Ok(()) };
         // If the restarted copy fails, it has granted no forbidden vote, so there is nothing to report.
         let Some(result) = probe(model, server, self.settings, requester, *own) else { return Ok(()) };
-        record_probe(model.group.node(server), result.as_ref().err());
+        record_probe(model.group.node(server), result.as_ref().err().map(Box::as_ref));
         if is_judged { result } else { Ok(()) }
     }
 }

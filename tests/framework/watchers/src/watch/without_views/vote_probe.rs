@@ -39,7 +39,7 @@ pub(super) fn probe(
     settings: Settings,
     requester: Arc<dyn VoteRequester>,
     obligations: Obligations,
-) -> Option<Result<(), Finding>> {
+) -> Option<Result<(), Box<Finding>>> {
     let image = disk::image_of(model.group.node(server));
     let count = model.count();
     let members = model.members.first_count();
@@ -98,7 +98,7 @@ impl Restarted {
     }
 
     /// Requests each forbidden vote, and fails if one is granted. `now` is the time in the original run.
-    fn check(&self, obligations: Obligations, now: Duration) -> Result<(), Finding> {
+    fn check(&self, obligations: Obligations, now: Duration) -> Result<(), Box<Finding>> {
         let finding = |code, since| Finding::of(code, self.me, now).since(since).evidence([since, now]);
         let mut rivals = (0..self.members.len() as u32).map(ServerId).filter(|rival| *rival != self.me);
         let mut term = self.term;
@@ -128,8 +128,8 @@ impl Restarted {
         self.expect_rejection(&RequestVoteArgs { term: term.max(id.term) + 1, candidate, last }, finding)
     }
 
-    fn expect_rejection(&self, args: &RequestVoteArgs, otherwise: Finding) -> Result<(), Finding> {
+    fn expect_rejection(&self, args: &RequestVoteArgs, otherwise: Finding) -> Result<(), Box<Finding>> {
         let end = self.network.end(self.members[args.candidate.0 as usize], self.node);
-        if self.requester.is_granted(&end, args) { Err(otherwise) } else { Ok(()) }
+        if self.requester.is_granted(&end, args) { Err(Box::new(otherwise)) } else { Ok(()) }
     }
 }
