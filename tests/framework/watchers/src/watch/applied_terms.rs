@@ -6,20 +6,14 @@ use raft_interface::{EntryId, ServerId};
 
 use super::AboutEntry;
 use super::ClusterModel;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use testbed::check::{Code, Finding};
 
 #[derive(Debug, Default)]
 pub(super) struct AppliedTerms;
 
 impl Watcher for AppliedTerms {
-    fn applies(
-        &mut self,
-        model: &ClusterModel,
-        server: ServerId,
-        id: EntryId,
-        at: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn applies(&mut self, model: &ClusterModel, server: ServerId, id: EntryId, at: Duration) -> CheckResult {
         let known = model.server(server);
         let own = known.last_view.and_then(|_| known.log.term_at(id.index)).filter(|own| *own != id.term);
         let Some(own) = own else { return Ok(()) };

@@ -10,7 +10,7 @@ use raft_interface::{Index, ServerId, View};
 
 use super::findings::time_limit;
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, ViewDiff, threads};
 use testbed::check::{Code, Finding};
 
@@ -54,24 +54,18 @@ impl Watcher for ApplyProgress {
         self.servers.remove(server);
     }
 
-    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> CheckResult {
         if view.last_applied < view.commit_index { self.judge(model, view, moment) } else { Ok(()) }
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        _diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, _diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         self.judge(model, view, moment)
     }
 }
 
 impl ApplyProgress {
-    fn judge(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+    fn judge(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> CheckResult {
         let View { server: me, commit_index, last_applied, .. } = *view;
         let handed = self.servers.or_default(me);
         handed.note_commit(view, moment);
@@ -120,7 +114,7 @@ mod tests {
     }
 
     /// Runs the check on a series of states of S1, each given as milliseconds, commit index and last applied index.
-    fn judged(steps: &[(u64, Index, Index)]) -> Result<(), Box<Finding>> {
+    fn judged(steps: &[(u64, Index, Index)]) -> CheckResult {
         let mut applying = ApplyProgress::default();
         steps.iter().try_for_each(|(millis, commit, applied)| {
             let view = view(S1, 1, &[1; 9]).commits(*commit).applied(*applied);

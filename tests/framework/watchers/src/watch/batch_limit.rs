@@ -1,6 +1,6 @@
 //! Checks that an AppendEntries request contains at most `Settings::batch_entries` entries (rule Economy).
 
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, RaftMessage};
 use testbed::check::{Code, Finding};
 
@@ -10,7 +10,7 @@ pub(super) struct BatchLimit(pub(super) usize);
 
 impl Watcher for BatchLimit {
     #[inline]
-    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         match event.payload {
             RaftMessage::AppendEntries(args) if event.leaves && args.entries.len() > self.0 => {
                 let finding = Finding::of(Code::BatchTooLong, event.from, event.at).peer(event.to).term(args.term);

@@ -12,7 +12,7 @@ use raft_interface::{EntryId, Index, ServerId, View};
 
 use super::AboutEntry;
 use super::configuration_tracker::ActiveConfiguration;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, Server, ViewDiff};
 use testbed::check::{Code, Finding};
 
@@ -21,24 +21,18 @@ pub(super) struct Electable;
 
 impl Watcher for Electable {
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         if model.commits_first(diff, view) { judge(model, view.server, view.commit_index, moment) } else { Ok(()) }
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         model.announces(event).map_or(Ok(()), |commit_index| judge(model, event.from, commit_index, event.at))
     }
 }
 
 /// Checks that the entries that server `by` newly commits would survive a crash of all servers and the next election.
-fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Duration) -> Result<(), Box<Finding>> {
+fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Duration) -> CheckResult {
     // Skip the check if any server has a stale view or has published nothing, because its log is then unknown.
     if model.servers().any(|(_, server)| server.is_stale || server.views == 0 && server.disk.view == 0) {
         return Ok(());

@@ -14,7 +14,7 @@ use labsim::shared_sort;
 use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
 use super::configuration_tracker::ActiveConfiguration;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, Commit, LastView, MessageEvent, RequestSummary, ViewDiff, of_term};
 use crate::model::item_after;
 use testbed::check::{Code, Finding, Rule};
@@ -25,13 +25,7 @@ pub(crate) struct Committed;
 
 impl Watcher for Committed {
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let View { server: me, role, base, commit_index, last, .. } = *view;
         if commit_index > last.index {
             let finding = Finding::of(Code::CommitPastLog, me, moment).term(view.term).index(commit_index);
@@ -61,7 +55,7 @@ impl Watcher for Committed {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         let Some(commit_index) = model.announces(event) else { return Ok(()) };
         judge_right(event.at, model, event.from, commit_index)
             .map_err(|finding| {
@@ -117,7 +111,7 @@ fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
 
 /// Checks that server `me`, the first to commit the entries up to `index`, has the right to do so: it is the leader,
 /// and a majority has stored an entry of its current term at or after `index`.
-fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Index) -> Result<(), Box<Finding>> {
+fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Index) -> CheckResult {
     let (before, now) = (model.in_force_before(me), model.in_force(me));
     // In one critical section, a leader may commit a configuration, append the next one, and commit more entries under
     // the new one. So try the previous configuration first, and then the current one.
@@ -136,7 +130,7 @@ fn judge_by(
     model: &ClusterModel,
     me: ServerId,
     index: Index,
-) -> Result<(), Box<Finding>> {
+) -> CheckResult {
     let server = model.server(me);
     let Some(LastView { role, term, .. }) = server.last_view else { return Ok(()) };
     if !model.has_heard() && model.count() > 1 {

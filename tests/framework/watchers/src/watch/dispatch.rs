@@ -21,7 +21,7 @@ use super::runaway_elections::RunawayElections;
 use super::startup_views::StartupViews;
 use super::timeout_diagnosis::Diagnosis;
 use super::view_repair::{Repair, repair};
-use super::watcher::{AllWatchers, Watcher, for_each_watcher};
+use super::watcher::{AllWatchers, CheckResult, Watcher, for_each_watcher};
 use super::{
     ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, RaftMessage, configuration_tracker, end_run,
     panic_diagnosis,
@@ -54,7 +54,7 @@ mod messages;
 /// Runs one watcher's check, and returns its finding if that ends the run.
 #[inline]
 fn fatal_finding(
-    judge: impl FnOnce() -> Result<(), Box<Finding>>,
+    judge: impl FnOnce() -> CheckResult,
     log: Option<&FindingLog>,
     model: &ClusterModel,
 ) -> Option<Box<Finding>> {
@@ -226,7 +226,7 @@ impl Watchers {
     /// Reports a warning about a server's apply thread, and blames the source line that last changed `last_applied`. If
     /// no line has changed it yet, the warning is postponed until one does. This can happen for the first command, if
     /// Raft advances `last_applied` only after delivering the command.
-    pub fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> Result<(), Box<Finding>> {
+    pub fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> CheckResult {
         let model = self.model.server(server);
         if model.last_view.is_some() && model.sections.applied.is_none() && labsim::is_simulated() {
             self.unplaced.entry(server).or_insert(warning);
@@ -311,31 +311,26 @@ impl Watchers {
     }
 
     /// Called when a server's constructor returns. If the server has restored its state, checks its buffered views.
-    pub fn end_construction(&mut self, server: ServerId) -> Result<(), Box<Finding>> {
+    pub fn end_construction(&mut self, server: ServerId) -> CheckResult {
         self.startups[server.0 as usize].end_construction();
         if self.startups[server.0 as usize].is_restored() { self.end_startup(server) } else { Ok(()) }
     }
 
     /// Checks any views buffered during a server's startup. Call this once it has restored its state or begun to act.
     #[inline]
-    pub fn end_startup(&mut self, server: ServerId) -> Result<(), Box<Finding>> {
+    pub fn end_startup(&mut self, server: ServerId) -> CheckResult {
         if self.startups[server.0 as usize].is_holding() { self.judge_held_view(server) } else { Ok(()) }
     }
 
     #[cold]
-    fn judge_held_view(&mut self, server: ServerId) -> Result<(), Box<Finding>> {
+    fn judge_held_view(&mut self, server: ServerId) -> CheckResult {
         self.startups[server.0 as usize].release().map_or(Ok(()), |view| self.judge_view(labsim::elapsed(), &view))
     }
 
     /// Checks a view as the program published it, first reporting and repairing any impossible values. `owner` is the
     /// server whose node created the lock that published the view.
     #[inline]
-    pub(super) fn judge_published(
-        &mut self,
-        moment: Duration,
-        owner: Option<ServerId>,
-        view: &View,
-    ) -> Result<(), Box<Finding>> {
+    pub(super) fn judge_published(&mut self, moment: Duration, owner: Option<ServerId>, view: &View) -> CheckResult {
         if let Some(server) = owner.filter(|server| self.model.server(*server).views <= 1) {
             self.model.note_publisher(server);
         }
@@ -352,7 +347,7 @@ impl Watchers {
     }
 
     /// Updates the model with a view (state) that a server has published, and runs the watchers on it.
-    pub(crate) fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Box<Finding>> {
+    pub(crate) fn judge_view(&mut self, moment: Duration, view: &View) -> CheckResult {
         // A test's call into a server keeps running after the server crashes, so ignore the views that it publishes.
         if self.model.server(view.server).is_down {
             return Ok(());
@@ -376,7 +371,7 @@ impl Watchers {
 
     /// Handles a view that differs from the server's previous one.
     #[inline(never)] // Keeps `judge_view` small, since most views are unchanged.
-    fn judge_changed_view(&mut self, moment: Duration, view: &View) -> Result<(), Box<Finding>> {
+    fn judge_changed_view(&mut self, moment: Duration, view: &View) -> CheckResult {
         self.liveness.observe(moment, view);
         self.coverage.lock().note(view);
         if self.model.server(view.server).last_view.is_none() {
@@ -410,7 +405,7 @@ impl Watchers {
 
     /// Passes a warning from outside the individual watchers, such as one about a pre-vote, to the run's log of
     /// findings. Returns it as an error if it has to end the run. Does nothing once the test has killed all servers.
-    fn warn(&self, warning: Finding) -> Result<(), Box<Finding>> {
+    fn warn(&self, warning: Finding) -> CheckResult {
         if self.watchers.is_none() { Ok(()) } else { admit(self.log.as_ref(), &self.model, warning) }
     }
 
@@ -459,7 +454,7 @@ impl Watchers {
     }
 
     /// Updates the model after a sync of a server's disk, and runs the watchers on it.
-    pub(crate) fn judge_sync(&mut self, moment: Duration, server: ServerId) -> Result<(), Box<Finding>> {
+    pub(crate) fn judge_sync(&mut self, moment: Duration, server: ServerId) -> CheckResult {
         self.model.synced(server);
         if let Some(recorder) = &mut self.recorder {
             recorder.synced(server);
@@ -570,7 +565,7 @@ fn witness_of(servers: usize, first_members: usize) -> Option<Box<OutsideWitness
 
 /// Stores a warning in the log, or returns the finding as an error if it has to end the run.
 #[cold]
-fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Result<(), Box<Finding>> {
+fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> CheckResult {
     if model.excuses.cover(&finding) {
         return Ok(());
     }
@@ -586,7 +581,7 @@ fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Re
 }
 
 #[inline]
-fn end_if(judged: Result<(), Box<Finding>>) {
+fn end_if(judged: CheckResult) {
     if let Err(finding) = judged {
         end_run(*finding);
     }

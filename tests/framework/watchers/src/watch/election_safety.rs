@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use raft_interface::{RoleName, ServerId, Term, View};
 
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use testbed::check::{Code, Finding};
 
@@ -27,18 +27,12 @@ struct Winner {
 
 impl Watcher for ElectionSafety {
     #[inline]
-    fn observe(
-        &mut self,
-        _model: &ClusterModel,
-        _diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, _model: &ClusterModel, _diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         if view.role == RoleName::Leader { self.leads(moment, view.server, view.term, false) } else { Ok(()) }
     }
 
     #[inline]
-    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if event.leaves && event.is_a_leaders() { self.leads(event.at, event.from, event.term(), true) } else { Ok(()) }
     }
 }
@@ -49,7 +43,7 @@ impl ElectionSafety {
         self.winners.len() as u64
     }
 
-    fn leads(&mut self, moment: Duration, server: ServerId, term: Term, is_sent: bool) -> Result<(), Box<Finding>> {
+    fn leads(&mut self, moment: Duration, server: ServerId, term: Term, is_sent: bool) -> CheckResult {
         let winner = self.winners.entry(term).or_insert(Winner { server, since: moment, has_sent: false });
         if winner.server == server {
             winner.has_sent |= is_sent;

@@ -31,7 +31,7 @@ use raft_interface::{RoleName, ServerId, Term, View};
 use self::needless_resets::{NonReason, Occasion, Suspects};
 use super::server_map::ServerMap;
 use super::state_change_locations::Section;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, ViewDiff, at, millis};
 use crate::student::student;
 use testbed::check::{Code, Finding};
@@ -129,19 +129,13 @@ impl Watcher for ElectionTimeout {
     }
 
     #[inline]
-    fn repeats(&mut self, _model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+    fn repeats(&mut self, _model: &ClusterModel, view: &View, moment: Duration) -> CheckResult {
         self.servers.or_default(view.server).shows_deadline(moment, view);
         Ok(())
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let state = self.servers.or_default(view.server);
         state.shows_deadline(moment, view);
         if view.role == RoleName::Follower && diff.before.is_some_and(|before| before.term < view.term) {
@@ -162,7 +156,7 @@ impl Watcher for ElectionTimeout {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         let state = self.servers.or_default(if event.leaves { event.from } else { event.to });
         state.hears_of_a_term(model, event);
         if !event.leaves {
@@ -304,13 +298,7 @@ impl ServerState {
     }
 
     #[cold]
-    fn begins_election(
-        &mut self,
-        model: &ClusterModel,
-        me: ServerId,
-        term: Term,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn begins_election(&mut self, model: &ClusterModel, me: ServerId, term: Term, moment: Duration) -> CheckResult {
         if term <= self.last_election {
             return Ok(()); // Another request of the same election.
         }

@@ -9,7 +9,7 @@
 use raft_interface::{EntryId, Term};
 
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{AboutEntry, ClusterModel, MessageEvent, RaftMessage};
 use testbed::check::{Code, Finding};
 
@@ -23,7 +23,7 @@ pub(super) struct EntryTerms {
 
 impl Watcher for EntryTerms {
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         let highest = self.highest_terms.or_default(if event.leaves { event.from } else { event.to });
         *highest = event.term().max(*highest);
         if !event.leaves {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use raft_interface::{ServerId, Term};
 
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, RaftMessage, millis};
 use testbed::check::{Code, Finding};
 
@@ -35,7 +35,7 @@ impl Watcher for FixedTimeouts {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         match event.payload {
             _ if self.is_decided => {}
             _ if !event.leaves => self.elections.or_default(event.to).1 = None,
@@ -47,7 +47,7 @@ impl Watcher for FixedTimeouts {
 }
 
 impl FixedTimeouts {
-    fn note_request(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn note_request(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         let (term, start) = self.elections.or_default(event.from);
         if event.term() <= *term {
             return Ok(());

@@ -13,7 +13,7 @@ use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::server_map::ServerMap;
 use super::state_change_locations::Section;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use crate::student::student;
 use testbed::check::{Code, Finding};
@@ -70,7 +70,7 @@ fn silent(
 
 impl Heartbeats {
     #[cold]
-    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> CheckResult {
         let limit = limit(model);
         self.due = moment + limit;
         let mut first = None;
@@ -93,18 +93,12 @@ impl Watcher for Heartbeats {
     }
 
     #[inline]
-    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> CheckResult {
         if moment < self.due { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        _diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, _diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || model.server(me).is_down {
             self.leaders.remove(me);
@@ -119,7 +113,7 @@ impl Watcher for Heartbeats {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         let late = self.check_due(model, event.at);
         if event.leaves
             && event.is_a_leaders()

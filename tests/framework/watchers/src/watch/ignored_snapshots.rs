@@ -8,7 +8,7 @@ use std::time::Duration;
 use raft_interface::{Index, ServerId, View};
 
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, ViewDiff};
 use testbed::check::{Code, Finding};
 
@@ -32,7 +32,7 @@ impl Watcher for IgnoredSnapshots {
         }
     }
 
-    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> CheckResult {
         let Some(&(index, since)) = self.pending.get(view.server) else { return Ok(()) };
         let is_kept = view.base.index < index;
         if is_kept && moment <= since + PATIENCE + 3 * model.slack() {
@@ -47,13 +47,7 @@ impl Watcher for IgnoredSnapshots {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        _: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, _: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         self.repeats(model, view, moment)
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raft_interface::{EntryId, Index, RoleName, View};
 
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, ViewDiff, at};
 use testbed::check::{Code, Finding};
 
@@ -13,13 +13,7 @@ pub(super) struct LeaderCompleteness;
 
 impl Watcher for LeaderCompleteness {
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || diff.before.is_some_and(|before| before.leads(term)) {
             return Ok(());

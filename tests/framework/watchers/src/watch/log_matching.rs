@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use raft_interface::{Bytes, EntryId, Index, ServerId, Term};
 
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, RaftMessage, at, show};
 use testbed::check::{Code, Finding};
 
@@ -34,7 +34,7 @@ struct Sent {
 
 impl Watcher for LogMatching {
     #[inline]
-    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         let RaftMessage::AppendEntries(args) = event.payload else { return Ok(()) };
         if !event.leaves {
             return Ok(());

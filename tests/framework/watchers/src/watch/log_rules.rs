@@ -11,7 +11,7 @@ use std::time::Duration;
 use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
 
 use super::AboutEntry;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, PendingRequest, RequestSummary, Server, ViewDiff, renumbered_entries};
 use crate::model::item_after;
 use testbed::check::{Code, Finding};
@@ -21,13 +21,7 @@ pub(super) struct LogRules;
 
 impl Watcher for LogRules {
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         snapshot(model, diff, view, moment)?;
         removes(model, diff, view, moment)
             .and_then(|()| adds(model, diff, view, moment))
@@ -39,7 +33,7 @@ impl Watcher for LogRules {
 
 /// Reports a server that has truncated its log although no AppendEntries or InstallSnapshot conflicted with the removed
 /// entries. It also reports a leader that removes entries of its own log.
-fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
     let (Some((first, removed)), Some(before)) = (&diff.removed, diff.before) else { return Ok(()) };
     let View { server: me, role, term, base, .. } = *view;
     let (first, last) = (*first, *first + removed.len() as Index - 1);
@@ -81,12 +75,7 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
 /// Judges a truncation at `first` if an AppendEntries conflicts with an earlier entry, which is still in the log. The removed
 /// entries were invalid, so the bug is at most that the server has kept the conflicting one. Returns `None` if no request has
 /// such a conflict.
-fn cut_after_conflict(
-    model: &ClusterModel,
-    view: &View,
-    first: Index,
-    moment: Duration,
-) -> Option<Result<(), Box<Finding>>> {
+fn cut_after_conflict(model: &ClusterModel, view: &View, first: Index, moment: Duration) -> Option<CheckResult> {
     let server = model.server(view.server);
     let own_term = |id: EntryId| server.log.term_at(id.index).filter(|own| id.index < first && *own != id.term);
     let mut kept = None;
@@ -132,7 +121,7 @@ fn why_not_removable(server: &Server, term: Term, first: Index, removed: &[Shown
 }
 
 /// Reports a new log entry that no leader has sent, and that the server had no right to create.
-fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
     // If the program's messages cannot be read, any entry may have come from a leader, except an entry of term 0.
     let can_judge = model.has_heard() || view.changed.iter().any(|entry| entry.term == 0);
     let Some(before) = diff.before.filter(|_| !view.changed.is_empty() && can_judge) else { return Ok(()) };
@@ -189,7 +178,7 @@ fn sent(model: &ClusterModel, me: ServerId) -> impl Iterator<Item = &PendingRequ
 }
 
 /// Reports a server that has installed a snapshot from the leader of an earlier term.
-fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
     let View { server: me, base, .. } = *view;
     let server = model.server(me);
     if diff.before.is_some_and(|before| before.commit_index.max(diff.base_before.index) < base.index) {
@@ -208,7 +197,7 @@ fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Du
 }
 
 /// Reports a server that has made a snapshot whose last included term differs from the term of that entry in its log.
-fn snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+fn snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
     let View { server: me, base, .. } = *view;
     let server = model.server(me);
     let Some(was) = conflict_at_base(diff, view) else { return Ok(()) };
@@ -232,7 +221,7 @@ fn conflict_at_base(diff: &ViewDiff, view: &View) -> Option<Term> {
 }
 
 /// Reports a server that keeps the entries after a snapshot although the snapshot's last entry conflicts with its log.
-fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
     let View { server: me, base, .. } = *view;
     let (first, last) = (base.index + 1, diff.kept_to.min(view.last.index));
     let Some(was) = conflict_at_base(diff, view).filter(|_| first <= last) else { return Ok(()) };

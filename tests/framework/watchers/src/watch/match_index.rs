@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use raft_interface::{PeerProgress, RoleName, View};
 
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, ViewDiff};
 use testbed::check::{Code, Finding};
 
@@ -23,13 +23,7 @@ pub(super) struct MatchIndex;
 
 impl Watcher for MatchIndex {
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || !model.has_heard() {
             return Ok(());

@@ -13,7 +13,7 @@ use raft_interface::{EntryId, Index, RoleName, ServerId, View};
 
 use super::configuration_tracker::ActiveConfiguration;
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, ViewDiff, at};
 use testbed::check::{Code, Finding};
 
@@ -35,7 +35,7 @@ impl Watcher for Membership {
     }
 
     #[inline]
-    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> CheckResult {
         let is_late =
             |(_, since): &(_, &Duration)| model.slack.is_some_and(|slack| moment > **since + FAREWELL + slack);
         let Some((me, &since)) = self.removed.iter().find(is_late) else { return Ok(()) };
@@ -44,13 +44,7 @@ impl Watcher for Membership {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let (me, own) = (view.server, model.in_force(view.server));
         if view.role == RoleName::Leader && !own.configuration.is_member(me.0) && own.index <= view.commit_index {
             self.removed.or_insert_with(me, || moment);
@@ -71,14 +65,14 @@ impl Watcher for Membership {
     /// messages too, because a configuration that the test has not requested becomes known only when an AppendEntries
     /// carries it.
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if model.has_changes() { self.judge_steps(model, event.from, event.at) } else { Ok(()) }
     }
 }
 
 impl Membership {
     /// Checks the configuration entries that a leader has appended since the last call of this function.
-    fn judge_steps(&mut self, model: &ClusterModel, me: ServerId, moment: Duration) -> Result<(), Box<Finding>> {
+    fn judge_steps(&mut self, model: &ClusterModel, me: ServerId, moment: Duration) -> CheckResult {
         let server = model.server(me);
         let Some(view) = server.last_view.filter(|view| model.has_changes() && view.role == RoleName::Leader) else {
             return Ok(());
@@ -140,7 +134,7 @@ fn newcomer_behind(
 }
 
 /// Checks that a snapshot that a server has just loaded or installed holds the configuration as of its last entry.
-fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> CheckResult {
     let (me, base) = (view.server, view.base.index);
     let is_judged = |(index, _): &&(Index, Configuration)| *index == base && base <= model.highest_commit();
     let Some((_, read)) = model.server(me).base_configuration.as_ref().filter(is_judged) else { return Ok(()) };
@@ -168,7 +162,7 @@ fn removed_leader_stays(model: &ClusterModel, me: ServerId, since: Duration, mom
 
 /// Checks that a candidate is or was a member of the cluster. Former members pass, since §6 expects removed servers to
 /// start elections.
-fn may_campaign(model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+fn may_campaign(model: &ClusterModel, view: &View, moment: Duration) -> CheckResult {
     let View { server: me, term, .. } = *view;
     if model.configurations(me).any(|step| step.configuration.is_member(me.0)) {
         return Ok(());

@@ -18,7 +18,7 @@
 use raft_interface::{EntryId, RoleName};
 
 use super::AboutEntry;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, RequestSummary, of_term};
 use testbed::check::{Code, Finding};
 
@@ -32,7 +32,7 @@ impl Watcher for Senders {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if !event.leaves {
             return Ok(());
         }
@@ -52,7 +52,7 @@ impl Watcher for Replies {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if event.leaves { logs(model, event) } else { Ok(()) }
     }
 }
@@ -61,7 +61,7 @@ impl Watcher for Replies {
 
 /// Reports a message that needs a role that its sender never had in that term. Also reports a candidate that answers
 /// the leader of its term and stays a candidate.
-fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
     let (me, term, server) = (event.from, event.term(), model.server(event.from));
     let Some(last_view) = server.last_view else { return Ok(()) };
     let finding = |code| Finding::of(code, me, event.at).peer(event.to).term(term).evidence([last_view.at, event.at]);
@@ -92,7 +92,7 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Findi
 
 /// Reports a request that misdescribes its sender's log, such as a RequestVote with a wrong last entry. The check is
 /// skipped if the sender's last published role or term is not that of the request.
-fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
     let (me, to, term, server) = (event.from, event.to, event.term(), model.server(event.from));
     let is_present = |last_view: &LastView| last_view.term == term;
     let Some(last_view) = server.last_view.filter(is_present) else { return Ok(()) };
@@ -119,7 +119,7 @@ fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Fin
 }
 
 /// Reports a server that grants a vote or accepts entries for a request from a term below its own.
-fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
     let (me, to) = (event.from, event.to);
     let Some(open) = model.open(me, event.call) else { return Ok(()) };
     let (asked, own) = (open.asked.term(), open.term_before);
@@ -139,7 +139,7 @@ fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Findi
 /// Reports a server that grants a vote or accepts an AppendEntries against its own log: the candidate's log is less up
 /// to date, or the server lacks `prev` or the new entries. Any state of the log between the request and the reply may
 /// justify the reply.
-fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
     let (me, to, server) = (event.from, event.to, model.server(event.from));
     let Some(open) = model.open(me, event.call).filter(|_| server.last_view.is_some()) else {
         return Ok(());

@@ -28,7 +28,7 @@ use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::late_replies::is_late;
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, FindingLog, LastView, MessageEvent, RaftMessage, RequestSummary, ViewDiff};
 use crate::student::student;
 use testbed::check::{Code, Finding};
@@ -92,7 +92,7 @@ impl ServerTerms {
 
     /// For a server without views, checks that an outgoing message's term is not below one that it sent before its last
     /// restart. If the message is a reply, `asked` is the term of the request.
-    fn keeps_promise(&mut self, event: &MessageEvent<'_>, asked: Option<Term>) -> Result<(), Box<Finding>> {
+    fn keeps_promise(&mut self, event: &MessageEvent<'_>, asked: Option<Term>) -> CheckResult {
         let term = event.term();
         // A reply's term proves nothing if it is 0 or equals the request's term, since it may be unset or copied.
         let is_own_term = term > 0 && asked != Some(term);
@@ -154,13 +154,7 @@ impl Watcher for Terms {
 
     /// Notes that a server is the leader as soon as it publishes that role, because it may not have sent anything yet.
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        _diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, _diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         if view.role == RoleName::Leader {
             self.servers.or_default(view.server).has_leader(model, moment);
         }
@@ -168,7 +162,7 @@ impl Watcher for Terms {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         let (term, moment) = (event.term(), event.at);
         let me = if event.leaves { event.from } else { event.to };
         let shows = model.server(me).last_view;

@@ -7,7 +7,7 @@
 use raft_interface::Term;
 
 use super::server_map::PairMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, RaftMessage};
 use testbed::check::{Code, Finding};
 
@@ -19,7 +19,7 @@ pub(super) struct NeedlessSnapshots {
 
 impl Watcher for NeedlessSnapshots {
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if !event.leaves || !event.is_a_leaders() {
             return Ok(());
         }

@@ -14,7 +14,7 @@ use std::time::Duration;
 use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at};
 use testbed::check::{Code, Finding};
 
@@ -78,13 +78,7 @@ impl Watcher for RoleTransitions {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let View { server: me, role, term, .. } = *view;
         let heard = self.servers.or_default(me);
         let Some(LastView { term: led, .. }) = diff.before.filter(|before| before.role == RoleName::Leader) else {
@@ -120,7 +114,7 @@ impl Watcher for RoleTransitions {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if event.leaves {
             return Ok(());
         }

@@ -14,7 +14,7 @@ use std::time::Duration;
 use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, LastView, MessageEvent, ViewDiff};
 use testbed::check::{Code, Finding};
 
@@ -45,13 +45,7 @@ impl Watcher for OneVotePerTerm {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         match view.voted_for {
             Some(candidate) => {
                 if let Err(finding) = left_over(moment, model, diff.before, view) {
@@ -68,7 +62,7 @@ impl Watcher for OneVotePerTerm {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         match model.vote(event) {
             Some(vote) if event.leaves => {
                 let is_promised = !model.may_save_candidacy_later(event);
@@ -81,13 +75,7 @@ impl Watcher for OneVotePerTerm {
 
 impl OneVotePerTerm {
     /// Reports a server that withdraws its vote within a term: `before` has a vote, and `view` has none.
-    fn takes_back(
-        &self,
-        model: &ClusterModel,
-        moment: Duration,
-        before: Option<LastView>,
-        view: &View,
-    ) -> Result<(), Box<Finding>> {
+    fn takes_back(&self, model: &ClusterModel, moment: Duration, before: Option<LastView>, view: &View) -> CheckResult {
         let View { server: voter, term, .. } = *view;
         let Some(before) = before.filter(|before| before.term == term) else { return Ok(()) };
         let is_given = |candidate: &ServerId| self.left_over.get(voter) != Some(&(term, *candidate));
@@ -114,7 +102,7 @@ impl OneVotePerTerm {
         me: ServerId,
         vote: (Term, ServerId),
         is_sent: bool,
-    ) -> Result<(), Box<Finding>> {
+    ) -> CheckResult {
         let (term, candidate) = vote;
         let is_spare = || model.leader_of(term).is_some_and(|leader| leader != me);
         let new = || Vote { candidate, since: now, was_sent: is_sent, is_spare: is_spare() };
@@ -158,12 +146,7 @@ impl Vote {
 ///
 /// Returns a finding if `view` has the same vote as `before`, but in a later term. A vote for itself in the very next
 /// term is allowed, because a server may vote first and become a candidate in its next critical section.
-fn left_over(
-    moment: Duration,
-    model: &ClusterModel,
-    before: Option<LastView>,
-    view: &View,
-) -> Result<(), Box<Finding>> {
+fn left_over(moment: Duration, model: &ClusterModel, before: Option<LastView>, view: &View) -> CheckResult {
     let View { server: voter, term, voted_for, .. } = *view;
     let is_kept = |before: &LastView| before.term < term && before.voted_for == voted_for;
     let (Some(before), Some(candidate)) = (before.filter(is_kept), voted_for) else { return Ok(()) };

@@ -16,7 +16,7 @@ use raft_interface::{RoleName, ServerId, View};
 
 use super::server_map::ServerMap;
 use super::state_change_locations::Sections;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at, millis, threads};
 use crate::student::student;
 use testbed::check::{Code, Finding};
@@ -34,7 +34,7 @@ pub(super) struct Timers {
 
 impl Timers {
     #[cold]
-    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> CheckResult {
         let limit = limit(model);
         self.due = moment + limit;
         for (me, _) in model.servers() {
@@ -118,18 +118,12 @@ impl Watcher for Timers {
     }
 
     #[inline]
-    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> CheckResult {
         if moment < self.due { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let View { server: me, role, term, .. } = *view;
         let before = diff.before.map(|before| (before.role, before.term));
         let why = match role {
@@ -149,7 +143,7 @@ impl Watcher for Timers {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         let is_of_its_term = || model.asked(event.call).is_some_and(|asked| asked.term() >= event.term());
         let why = match event.payload {
             RaftMessage::RequestVote(_) => Some("it requested votes"),

@@ -29,7 +29,7 @@ use raft_interface::{EntryId, Index, ServerId, Shown, Term, View};
 
 use super::AboutEntry;
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{
     ClusterModel, Log, MessageEvent, OnDisk, PendingRequest, RaftMessage, RequestSummary, Server, ViewDiff, of_term,
 };
@@ -117,7 +117,7 @@ impl Watcher for Persisted {
 
     /// Checks the first state that a restarted server publishes: it must still have the term, vote and entries that it
     /// confirmed in messages before the crash. Entries may be missing only if a leader's request may have removed them.
-    fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+    fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> CheckResult {
         let notes = self.notes.or_default(view.server);
         let server = model.server(view.server);
         let knows = OnDisk::read_in(view);
@@ -148,13 +148,7 @@ impl Watcher for Persisted {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        _moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, _moment: Duration) -> CheckResult {
         if let Some((first, _)) = diff.removed {
             // A conflicting snapshot replaces the whole log, which cancels all earlier acknowledgements.
             let first = if diff.was_at_base == Some(view.base.term) { first } else { 1 };
@@ -167,7 +161,7 @@ impl Watcher for Persisted {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if !event.leaves || model.is_volatile {
             return Ok(());
         }
@@ -312,7 +306,7 @@ mod tests {
         Cluster, S0, S1, ViewExt, append, id, install, installed, request_vote, rule_id, view, vote, yes,
     };
 
-    fn rule(judged: Result<(), Box<Finding>>) -> Option<&'static str> {
+    fn rule(judged: CheckResult) -> Option<&'static str> {
         judged.err().and_then(rule_id)
     }
 

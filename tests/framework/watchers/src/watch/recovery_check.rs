@@ -29,7 +29,7 @@ use super::persist_before_send::{is_asked_to_store, is_excused, lacks, saved_lat
 use super::server_map::ServerMap;
 use super::startup_views::StartupViews;
 use super::view_repair;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{AboutEntry, ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Server, ViewDiff};
 use crate::student::{Start, student};
 use testbed::check::{Code, Finding};
@@ -130,7 +130,7 @@ impl Watcher for RecoveryCheck {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         let is_suspect = model.lacks_views() && self.has_unsynced_term(model, event);
         if !event.leaves || model.is_volatile || !labsim::is_simulated() || !(self.is_drawn(event) || is_suspect) {
             return Ok(());
@@ -174,29 +174,23 @@ impl Watcher for RecoveryCheck {
         Ok(())
     }
 
-    fn begins(&mut self, _model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Box<Finding>> {
+    fn begins(&mut self, _model: &ClusterModel, view: &View, _moment: Duration) -> CheckResult {
         self.unsaved_snapshots.remove(view.server).map_or(Ok(()), |(_, finding)| Err(Box::new(finding)))
     }
 
     #[inline]
-    fn repeats(&mut self, model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Box<Finding>> {
+    fn repeats(&mut self, model: &ClusterModel, view: &View, _moment: Duration) -> CheckResult {
         let Some((last, finding)) = self.unsaved_snapshots.remove(view.server) else { return Ok(()) };
         Err(Box::new(unless_not_installed(model, view.server, last, finding)))
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        _: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, _: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         self.repeats(model, view, moment)
     }
 
     /// At sampled syncs, checks that the entries that a restart would recover match the server's current log.
-    fn synced(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) -> Result<(), Box<Finding>> {
+    fn synced(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) -> CheckResult {
         if model.is_volatile || !labsim::is_simulated() || !self.is_sync_drawn(model.server(server)) {
             return Ok(());
         }
@@ -462,7 +456,7 @@ mod tests {
     /// Returns the finding of `check` when S0 has synced two entries, and a restart would yield `restored`.
     fn finding_of(
         restored: raft_interface::View,
-        check: fn(&mut RecoveryCheck, &mut Cluster) -> Result<(), Box<Finding>>,
+        check: fn(&mut RecoveryCheck, &mut Cluster) -> CheckResult,
     ) -> Box<Finding> {
         let outcome = simulate(Config::seed(1), move || {
             let node = Node::new("S0");

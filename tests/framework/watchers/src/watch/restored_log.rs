@@ -14,7 +14,7 @@ use std::time::Duration;
 use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
 
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, PendingRequest, Server, ViewDiff, at, of_term};
 use testbed::check::{Code, Finding};
 
@@ -52,7 +52,7 @@ impl Watcher for RestoredLog {
         }
     }
 
-    fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+    fn begins(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> CheckResult {
         let Some(past) = self.servers.get_mut(view.server).filter(|past| past.leads_from.is_some()) else {
             return Ok(());
         };
@@ -77,13 +77,7 @@ impl Watcher for RestoredLog {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let Some((first, entries)) = &diff.removed else { return Ok(()) };
         let log = &model.server(view.server).log;
         // The preceding entry is unknown if a new snapshot has replaced it.

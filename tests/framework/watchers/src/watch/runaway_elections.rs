@@ -9,6 +9,7 @@ use std::time::Duration;
 use raft_interface::{ServerId, Term};
 
 use super::server_map::ServerMap;
+use super::watcher::CheckResult;
 use super::{MessageEvent, RaftMessage, millis};
 use testbed::check::{Code, Finding};
 
@@ -32,14 +33,14 @@ struct Window {
 impl RunawayElections {
     /// Counts a message, even if it looks like a pre-vote: a server that forgets to change its role sends those.
     #[inline]
-    pub(super) fn hear(&mut self, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    pub(super) fn hear(&mut self, event: &MessageEvent<'_>) -> CheckResult {
         match event.payload {
             RaftMessage::RequestVote(args) if event.leaves => self.count(event.from, args.term, event.at),
             _ => Ok(()),
         }
     }
 
-    fn count(&mut self, server: ServerId, term: Term, at: Duration) -> Result<(), Box<Finding>> {
+    fn count(&mut self, server: ServerId, term: Term, at: Duration) -> CheckResult {
         let window = self.windows.or_default(server);
         if term <= window.last_term {
             return Ok(());

@@ -15,7 +15,7 @@ use super::findings::time_limit;
 use super::late_replies::is_late;
 use super::server_map::{PairMap, ServerMap};
 use super::state_change_locations::Section;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, RaftMessage, ViewDiff, at};
 use testbed::check::{Code, Finding};
 
@@ -93,18 +93,12 @@ impl Watcher for SendDeadline {
 
     /// Reports a leader whose deadline for sending its first heartbeats or a new entry has passed by the time `moment`.
     #[inline]
-    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> CheckResult {
         if moment < self.next_check { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        _diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, _diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         if model.in_force(view.server).index != model.in_force_before(view.server).index {
             self.due.retain(|news| news.leader != view.server); // The configuration changed, so the peers may differ.
         }
@@ -115,7 +109,7 @@ impl Watcher for SendDeadline {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if event.leaves && !self.has_overlapped && event.is_a_leaders() {
             let last_open = self.sent.get((event.from, event.to)).and_then(|sent| sent.open.back());
             self.has_overlapped = last_open.is_some_and(|(_, since)| *since + CALL > event.at);
@@ -129,7 +123,7 @@ impl Watcher for SendDeadline {
 
 impl SendDeadline {
     #[cold]
-    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> CheckResult {
         let allowed = allowed_delay(model);
         while let Some(at) = self.due.iter().position(|news| news.grown + allowed < moment) {
             let news = self.due.remove(at);

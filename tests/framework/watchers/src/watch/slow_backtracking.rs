@@ -10,7 +10,7 @@ use std::time::Duration;
 use raft_interface::{EntryId, Term};
 
 use super::server_map::PairMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary};
 use testbed::check::{Code, Finding};
 
@@ -38,7 +38,7 @@ struct Search {
 
 impl Watcher for Backtracking {
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if !event.leaves || !matches!(event.payload, RaftMessage::Appended(reply) if !reply.success) {
             return Ok(());
         }

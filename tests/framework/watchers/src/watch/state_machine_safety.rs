@@ -11,6 +11,7 @@ use std::time::Duration;
 use raft_interface::{Bytes, Index, ServerId, Term};
 
 use super::at;
+use super::watcher::CheckResult;
 use crate::model::item_after;
 use testbed::check::{Code, Finding};
 
@@ -68,13 +69,7 @@ impl Applies {
 
     /// Records that a service receives `command`, and checks that `index` is the next one and that other services got
     /// the same command there.
-    pub fn receive(
-        &mut self,
-        moment: Duration,
-        server: ServerId,
-        index: Index,
-        command: &Bytes,
-    ) -> Result<(), Box<Finding>> {
+    pub fn receive(&mut self, moment: Duration, server: ServerId, index: Index, command: &Bytes) -> CheckResult {
         let due = self.last(server) + 1;
         if index != due {
             let own = if index > due { self.explain(due) } else { String::new() };
@@ -109,7 +104,7 @@ impl Applies {
         self.snapshots.insert(self.last(server));
     }
 
-    fn agree(&mut self, moment: Duration, server: ServerId, index: Index, command: &Bytes) -> Result<(), Box<Finding>> {
+    fn agree(&mut self, moment: Duration, server: ServerId, index: Index, command: &Bytes) -> CheckResult {
         let Some((first, by, since)) = item_after(&self.agreed, 0, index) else {
             // Copy the bytes. Tests count the commands that are still in memory, and a clone would keep this one alive.
             self.agreed.push((Bytes::copy_from_slice(command), server, moment));
@@ -131,13 +126,7 @@ impl Applies {
     /// Records that a service installs the snapshot `data` taken at `index`. Checks that this moves the service
     /// forward, and that the snapshot holds the commands applied up to there. A snapshot that changes nothing is
     /// a warning.
-    pub fn install(
-        &mut self,
-        moment: Duration,
-        server: ServerId,
-        index: Index,
-        data: &[u8],
-    ) -> Result<(), Box<Finding>> {
+    pub fn install(&mut self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> CheckResult {
         let last = self.last(server);
         let is_its_own = self.restored.remove(&server) && index == last;
         let finding = |code| Finding::of(code, server, moment).index(index).expected(last);
@@ -152,13 +141,7 @@ impl Applies {
         if index == last && !is_its_own { Err(Box::new(finding(Code::SnapshotRepeated))) } else { Ok(()) }
     }
 
-    fn check_snapshot(
-        &self,
-        moment: Duration,
-        server: ServerId,
-        index: Index,
-        data: &[u8],
-    ) -> Result<(), Box<Finding>> {
+    fn check_snapshot(&self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> CheckResult {
         // Comparing bytes is much cheaper than decoding. A recorded run still decodes, because that emits an event.
         if !labsim::record::is_on() && index <= self.highest() && data == self.snapshot_at(index) {
             return Ok(());
@@ -298,7 +281,7 @@ mod tests {
         applies
     }
 
-    fn rule(result: Result<(), Box<Finding>>) -> Option<&'static str> {
+    fn rule(result: CheckResult) -> Option<&'static str> {
         result.err()?.rule.map(Rule::id)
     }
 
@@ -345,8 +328,7 @@ mod tests {
     #[test]
     fn a_service_is_harmed_only_if_it_loses_a_clients_command_2d() {
         let (mut applies, at) = (applied(), Duration::ZERO);
-        let (snapshot, harm) =
-            (applies.write_snapshot(A), |judged: Result<(), Box<Finding>>| Harm::of(&judged.unwrap_err()));
+        let (snapshot, harm) = (applies.write_snapshot(A), |judged: CheckResult| Harm::of(&judged.unwrap_err()));
         assert_eq!(harm(applies.install(at, A, 2, &snapshot)), None);
         assert_eq!(harm(applies.install(at, A, 1, &snapshot)), Some(Harm::LostCommand));
         assert_eq!(harm(applies.receive(at, A, 4, &command("z"))), None, "no client has offered entry 3");

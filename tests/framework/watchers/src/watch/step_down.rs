@@ -15,7 +15,7 @@ use std::time::Duration;
 use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::late_replies::Receipt;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff};
 use testbed::check::{Code, Finding};
 
@@ -53,12 +53,12 @@ impl Watcher for StepDown {
     }
 
     #[inline]
-    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
+    fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> CheckResult {
         if self.due.is_empty() { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
     #[inline]
-    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+    fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> CheckResult {
         if self.due.is_empty() {
             return Ok(());
         }
@@ -69,13 +69,7 @@ impl Watcher for StepDown {
     /// Checks a server's new state for a candidate or leader that has not voted for itself, and gives it a deadline to
     /// become a follower. Such a server has adopted a new term, but kept its role from the earlier one.
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        _diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, _diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let View { server, role, term, voted_for, .. } = *view;
         if role != RoleName::Follower && voted_for != Some(server) {
             self.due.push_back(HigherTerm {
@@ -92,7 +86,7 @@ impl Watcher for StepDown {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         let asks_as = match event.payload {
             RaftMessage::Vote(_) => Some(RoleName::Candidate),
             RaftMessage::Appended(_) | RaftMessage::Installed(_) => Some(RoleName::Leader),
@@ -113,7 +107,7 @@ impl Watcher for StepDown {
 impl StepDown {
     /// Reports a server that has still not stepped down for a higher term when its time is up.
     #[cold]
-    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Box<Finding>> {
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> CheckResult {
         while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + PROMPT + model.slack() <= moment)
         {
             self.due.pop_front();

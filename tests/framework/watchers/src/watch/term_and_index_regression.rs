@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use raft_interface::{Index, View};
 
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, PendingRequest, RequestSummary, Server, ViewDiff};
 use testbed::check::{Class, Code, Finding, Rule};
 
@@ -19,13 +19,7 @@ pub(super) struct Monotone;
 
 impl Watcher for Monotone {
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let Some(before) = diff.before else { return Ok(()) };
         let View { server: me, commit_index, last_applied, base, .. } = *view;
         let server = model.server(me);

@@ -8,7 +8,7 @@ use raft_interface::{
     PeerProgress, RequestVoteArgs, RequestVoteReply, RoleName, ServerId, Shown, Term, View,
 };
 
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, RaftMessage, Server, ViewDiff};
 use testbed::check::{Finding, Rule};
 
@@ -145,7 +145,7 @@ impl Cluster {
     }
 
     /// Publishes a server's state, and lets `watcher` check it.
-    pub(super) fn show(&mut self, watcher: &mut dyn Watcher, view: &View) -> Result<(), Box<Finding>> {
+    pub(super) fn show(&mut self, watcher: &mut dyn Watcher, view: &View) -> CheckResult {
         let diff = self.publish(view);
         watcher.observe(&self.model, &diff, view, self.moment)
     }
@@ -191,7 +191,7 @@ pub(super) fn message_event(from: u32, to: u32, leaves: bool, payload: RaftMessa
 }
 
 /// Lets `watcher` check one published state, with nothing else known about the server.
-pub(super) fn see(watcher: &mut dyn Watcher, moment: Duration, view: &View) -> Result<(), Box<Finding>> {
+pub(super) fn see(watcher: &mut dyn Watcher, moment: Duration, view: &View) -> CheckResult {
     watcher.observe(&ClusterModel::new(9), &ViewDiff::default(), view, moment)
 }
 

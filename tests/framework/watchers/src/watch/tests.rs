@@ -13,6 +13,7 @@ use raft_config::Configuration;
 use raft_interface::{RequestVoteReply, RoleName, ServerId, Settings, View};
 
 use super::test_fixtures::{S0, S1, S2, ViewExt, append, id, install, installed, request_vote, view, vote, yes};
+use super::watcher::CheckResult;
 use super::*;
 use testbed::check::{Class, Code, Finding, Harm};
 
@@ -26,14 +27,14 @@ struct Play {
 
 /// Runs the test script `steps` against all watchers. Returns the codes of the warnings, and the code of the finding
 /// that ended the script, if any.
-fn play(steps: impl FnOnce(&mut Play) -> Result<(), Box<Finding>> + Send + 'static) -> (Vec<Code>, Option<Code>) {
+fn play(steps: impl FnOnce(&mut Play) -> CheckResult + Send + 'static) -> (Vec<Code>, Option<Code>) {
     let (warnings, end) = findings(Strictness::Lenient, steps);
     (warnings.iter().map(|warning| warning.code).collect(), end.map(|end| end.code))
 }
 
 fn findings(
     strictness: Strictness,
-    steps: impl FnOnce(&mut Play) -> Result<(), Box<Finding>> + Send + 'static,
+    steps: impl FnOnce(&mut Play) -> CheckResult + Send + 'static,
 ) -> (Vec<Finding>, Option<Box<Finding>>) {
     let outcome = simulate(Config::seed(0), move || {
         let log = FindingLog::new(strictness);
@@ -56,31 +57,19 @@ impl Play {
     }
 
     /// Publishes `view`, which has the server's whole log, and lets all watchers judge it.
-    fn show(&mut self, view: View) -> Result<(), Box<Finding>> {
+    fn show(&mut self, view: View) -> CheckResult {
         let view = test_fixtures::with_changes_only(self.watchers.model.server(view.server), &view);
         self.watchers.judge_view(labsim::elapsed(), &view)
     }
 
-    fn travel(
-        &mut self,
-        call: u64,
-        from: ServerId,
-        to: ServerId,
-        payload: RaftMessage<'_>,
-    ) -> Result<(), Box<Finding>> {
+    fn travel(&mut self, call: u64, from: ServerId, to: ServerId, payload: RaftMessage<'_>) -> CheckResult {
         let event = |leaves| MessageEvent { at: labsim::elapsed(), call, from, to, leaves, payload, own: &() };
         self.watchers.judge_message(&event(true))?;
         self.watchers.judge_message(&event(false))
     }
 
     /// Simulates a whole RPC: `from` sends `request`, and the receiver publishes `then` and sends `reply`.
-    fn call(
-        &mut self,
-        from: ServerId,
-        request: RaftMessage<'_>,
-        then: View,
-        reply: RaftMessage<'_>,
-    ) -> Result<(), Box<Finding>> {
+    fn call(&mut self, from: ServerId, request: RaftMessage<'_>, then: View, reply: RaftMessage<'_>) -> CheckResult {
         self.calls += 1;
         let to = then.server;
         self.travel(self.calls, from, to, request)?;
@@ -89,7 +78,7 @@ impl Play {
     }
 
     /// Makes S0 win term 1 with the vote of S1, which sends `reply`.
-    fn elect(&mut self, reply: RequestVoteReply) -> Result<(), Box<Finding>> {
+    fn elect(&mut self, reply: RequestVoteReply) -> CheckResult {
         self.pass(300);
         self.show(candidate(S0, 1))?;
         self.call(
@@ -102,7 +91,7 @@ impl Play {
     }
 
     /// Makes S0 the leader of term 1, and has it replicate two entries to S1 and commit them.
-    fn replicate(&mut self) -> Result<(), Box<Finding>> {
+    fn replicate(&mut self) -> CheckResult {
         self.elect(vote(1))?;
         self.show(leader(&[1, 1]))?;
         let request = append(1, S0, id(0, 0), &[1, 1]);

@@ -21,7 +21,7 @@ use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::AboutEntry;
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, MessageEvent, PendingRequest, RaftMessage, RequestSummary, ViewDiff, show_entry};
 use crate::student::student;
 use testbed::check::{Code, Finding};
@@ -77,7 +77,7 @@ impl Rejects {
         model: &ClusterModel,
         event: &MessageEvent<'_>,
         open: &PendingRequest,
-    ) -> Result<(), Box<Finding>> {
+    ) -> CheckResult {
         let (RequestSummary::Append { term, prev, .. }, Some(sent)) = (open.asked, model.asked_at(event.call)) else {
             return Ok(());
         };
@@ -98,12 +98,7 @@ impl Rejects {
     }
 
     #[cold]
-    fn rejects_vote(
-        &mut self,
-        model: &ClusterModel,
-        event: &MessageEvent<'_>,
-        open: &PendingRequest,
-    ) -> Result<(), Box<Finding>> {
+    fn rejects_vote(&mut self, model: &ClusterModel, event: &MessageEvent<'_>, open: &PendingRequest) -> CheckResult {
         let RequestSummary::Vote { term, last, .. } = open.asked else { return Ok(()) };
         let (me, candidate, server) = (event.from, event.to, model.server(event.from));
         let is_free = server.last_view.is_some_and(|last_view| last_view.term == term && last_view.voted_for.is_none());
@@ -138,13 +133,7 @@ impl Watcher for Rejections {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        _model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, _model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         if view.role == RoleName::Leader || diff.before.is_some_and(|before| before.role == RoleName::Leader) {
             self.servers.or_default(view.server).heard = moment;
         }
@@ -152,7 +141,7 @@ impl Watcher for Rejections {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if !event.leaves {
             if event.is_a_leaders() {
                 self.servers.or_default(event.to).heard = event.at;

@@ -20,7 +20,7 @@ use raft_interface::{RoleName, ServerId, Term, View};
 
 use super::late_replies::Receipt;
 use super::server_map::ServerMap;
-use super::watcher::Watcher;
+use super::watcher::{CheckResult, Watcher};
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage, ViewDiff, at};
 use testbed::check::{Code, Finding};
 
@@ -66,7 +66,7 @@ struct DoubtfulVote {
 
 impl Watcher for Quorum {
     #[inline]
-    fn repeats(&mut self, _model: &ClusterModel, view: &View, _moment: Duration) -> Result<(), Box<Finding>> {
+    fn repeats(&mut self, _model: &ClusterModel, view: &View, _moment: Duration) -> CheckResult {
         if !self.doubtful.is_empty() {
             self.note_view(view);
         }
@@ -75,13 +75,7 @@ impl Watcher for Quorum {
 
     /// Checks a leader's votes as soon as its view shows the new role, which may be before it sends anything.
     #[inline]
-    fn observe(
-        &mut self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         self.note_view(view);
         if view.role == RoleName::Leader {
             self.judge(model, view.term, view.server, moment)?;
@@ -90,7 +84,7 @@ impl Watcher for Quorum {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if !event.leaves {
             self.arrives(model, event);
             return Ok(());
@@ -129,13 +123,7 @@ impl Quorum {
         });
     }
 
-    fn judge(
-        &mut self,
-        model: &ClusterModel,
-        term: Term,
-        leader: ServerId,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn judge(&mut self, model: &ClusterModel, term: Term, leader: ServerId, moment: Duration) -> CheckResult {
         // The latest leader sends nearly all requests, so check for it before searching the set.
         if self.leaders.last() == Some(&(term, leader)) {
             return Ok(());
@@ -144,13 +132,7 @@ impl Quorum {
     }
 
     #[cold]
-    fn judge_new_leader(
-        &self,
-        model: &ClusterModel,
-        term: Term,
-        leader: ServerId,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn judge_new_leader(&self, model: &ClusterModel, term: Term, leader: ServerId, moment: Duration) -> CheckResult {
         // The leader's own vote always counts, but only a request or a view shows that it was cast.
         let mut voters = self.votes.get(&(term, leader)).cloned().unwrap_or_default();
         let shows_own_vote = |view: LastView| (view.term, view.voted_for) == (term, Some(leader));
@@ -198,13 +180,7 @@ impl Quorum {
 
     /// Checks a server that starts an election. Reports it if it already had a majority of votes in its previous
     /// election, or if it has not incremented its term.
-    fn campaigns_again(
-        &self,
-        model: &ClusterModel,
-        diff: &ViewDiff,
-        view: &View,
-        moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn campaigns_again(&self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> CheckResult {
         let View { server: me, role, term: next, .. } = *view;
         let Some(LastView { role: before, term, .. }) = diff.before else { return Ok(()) };
         let is_its_own = |vote: Option<ServerId>| vote == Some(me) && !self.leaders.contains(&(next, me));
@@ -265,7 +241,7 @@ mod tests {
     use testbed::check::Rule;
 
     /// Returns the watcher's verdict when S0, one of five servers, leads term 3 with the votes of `voters`.
-    fn led_with(voters: &[u32]) -> Result<(), Box<Finding>> {
+    fn led_with(voters: &[u32]) -> CheckResult {
         let (mut watcher, model) = (Quorum::default(), ClusterModel::new(5));
         let asks = RequestVoteArgs { term: 3, candidate: ServerId(0), last: EntryId::default() };
         let vote = RequestVoteReply { term: 3, granted: true };

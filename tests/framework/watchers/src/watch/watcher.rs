@@ -20,12 +20,14 @@ use super::{
 };
 use testbed::check::Finding;
 
+/// The result of a check. The finding is boxed because it is large: room for one in every result would slow down the
+/// checks that find nothing.
+pub(crate) type CheckResult = Result<(), Box<Finding>>;
+
 /// A checker that receives each event of a run, and returns a `Finding` if the event breaks its rule.
 ///
 /// The run continues after a warning, so a watcher must update its state before returning one. If an event causes both
 /// a warning and a more severe finding, the watcher returns the more severe one.
-///
-/// A finding is boxed because it is large. Room for one in every result would slow down the checks that find nothing.
 ///
 /// `model` already includes the current event, unless a method's documentation says otherwise.
 ///
@@ -43,30 +45,24 @@ pub(crate) trait Watcher: Debug + Send {
     fn begin_life(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
     /// Called when a server first publishes its state after a start. `model` still has the log from before the restart.
-    fn begins(&mut self, _model: &ClusterModel, _view: &View, _moment: Duration) -> Result<(), Box<Finding>> {
+    fn begins(&mut self, _model: &ClusterModel, _view: &View, _moment: Duration) -> CheckResult {
         Ok(())
     }
 
     /// Called as time passes, so that the watcher can report a server that has missed a deadline by `moment`.
-    fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> Result<(), Box<Finding>> {
+    fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> CheckResult {
         Ok(())
     }
 
     /// Called when a server publishes the same state again, as most critical sections do. Only its election deadline
     /// may differ.
     #[inline]
-    fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> Result<(), Box<Finding>> {
+    fn repeats(&mut self, model: &ClusterModel, _view: &View, moment: Duration) -> CheckResult {
         self.check_due(model, moment)
     }
 
     /// Called when a server publishes a view of its state that differs from its last one.
-    fn observe(
-        &mut self,
-        _model: &ClusterModel,
-        _diff: &ViewDiff,
-        _view: &View,
-        _moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn observe(&mut self, _model: &ClusterModel, _diff: &ViewDiff, _view: &View, _moment: Duration) -> CheckResult {
         Ok(())
     }
 
@@ -77,7 +73,7 @@ pub(crate) trait Watcher: Debug + Send {
     }
 
     /// Called when a Raft message leaves its sender, and again when it arrives.
-    fn hear(&mut self, _model: &ClusterModel, _event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, _model: &ClusterModel, _event: &MessageEvent<'_>) -> CheckResult {
         Ok(())
     }
 
@@ -89,7 +85,7 @@ pub(crate) trait Watcher: Debug + Send {
     fn timeout_now(&mut self, _server: ServerId) {}
 
     /// Called after a server's disk was synced.
-    fn synced(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) -> Result<(), Box<Finding>> {
+    fn synced(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) -> CheckResult {
         Ok(())
     }
 
@@ -98,13 +94,7 @@ pub(crate) trait Watcher: Debug + Send {
 
     /// Called when a server delivers a command to its service. `id` has the index and the term that the server reports.
     /// If the server has not published that commit yet, this call is deferred until its next view.
-    fn applies(
-        &mut self,
-        _model: &ClusterModel,
-        _server: ServerId,
-        _id: EntryId,
-        _moment: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn applies(&mut self, _model: &ClusterModel, _server: ServerId, _id: EntryId, _moment: Duration) -> CheckResult {
         Ok(())
     }
 }

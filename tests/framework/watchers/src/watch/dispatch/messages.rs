@@ -11,13 +11,13 @@ use super::{Watchers, admit, fatal_finding, rarely};
 use crate::watch::deferred_events::{DeferredEvent, SentMessage};
 use crate::watch::persist_before_send::saved_late;
 use crate::watch::pre_vote_detection::MessageKind;
-use crate::watch::watcher::{Watcher, for_each_watcher};
+use crate::watch::watcher::{CheckResult, Watcher, for_each_watcher};
 use crate::watch::{MessageEvent, RaftMessage};
 use testbed::check::Finding;
 
 impl Watchers {
     /// Checks a message that is sent or delivered. Pre-vote messages are recognized and kept from the watchers.
-    pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    pub(crate) fn judge_message(&mut self, event: &MessageEvent<'_>) -> CheckResult {
         self.end_startup(if event.leaves { event.from } else { event.to })?;
         self.runaway_elections.hear(event).or_else(|finding| self.warn(*finding))?;
         let was_stale = event.leaves && self.model.server(event.from).is_stale;
@@ -53,7 +53,7 @@ impl Watchers {
     }
 
     /// Checks a command that a server delivers to its service. `id` has the index and term that the server claims.
-    pub fn judge_apply(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Box<Finding>> {
+    pub fn judge_apply(&mut self, moment: Duration, server: ServerId, id: EntryId) -> CheckResult {
         // A committed entry never changes, so defer the check only if the last view does not show the commit yet.
         if self.model.server(server).last_view.is_some_and(|view| view.commit_index < id.index) {
             self.defer(server, DeferredEvent::Applied(id, moment));
@@ -69,7 +69,7 @@ impl Watchers {
 
     /// Checks the events that were waiting until the view of `server` is current.
     #[inline]
-    pub(super) fn judge_deferred(&mut self, server: ServerId) -> Result<(), Box<Finding>> {
+    pub(super) fn judge_deferred(&mut self, server: ServerId) -> CheckResult {
         let events = &mut self.deferred[server.0 as usize];
         if events.is_empty() {
             return Ok(());
@@ -78,7 +78,7 @@ impl Watchers {
     }
 
     #[cold]
-    fn judge_deferred_event(&mut self, server: ServerId, deferred: &DeferredEvent) -> Result<(), Box<Finding>> {
+    fn judge_deferred_event(&mut self, server: ServerId, deferred: &DeferredEvent) -> CheckResult {
         match deferred {
             DeferredEvent::Applied(id, at) => ask!(self, |watcher, model| watcher.applies(model, server, *id, *at)),
             DeferredEvent::Sent(sent) if sent.may_be_pre_vote => {
@@ -105,7 +105,7 @@ impl Watchers {
 
     /// Warns about a RequestVote that was sent before the sync in the critical section that has just ended. If the
     /// section did not save the term and vote at all, the persistence checks have already reported a violation.
-    fn warn_of_late_save(&self, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn warn_of_late_save(&self, event: &MessageEvent<'_>) -> CheckResult {
         let is_request = matches!(event.payload, RaftMessage::RequestVote(_));
         // Skip programs that use pre-votes: a pre-vote needs no sync, and may be sent just as the real election begins.
         if !is_request || self.model.has_pre_votes || self.model.is_volatile || !self.model.is_intact() {
@@ -114,7 +114,7 @@ impl Watchers {
         self.warn(saved_late(event).place(self.model.server(event.from).sections.role))
     }
 
-    fn note_pre_vote(&mut self, event: &MessageEvent<'_>, warning: Option<Finding>) -> Result<(), Box<Finding>> {
+    fn note_pre_vote(&mut self, event: &MessageEvent<'_>, warning: Option<Finding>) -> CheckResult {
         self.model.close(event);
         self.note_other_call(if event.leaves { event.from } else { event.to });
         warning.map_or(Ok(()), |warning| self.warn(warning))
@@ -127,7 +127,7 @@ impl Watchers {
         event: &MessageEvent<'_>,
         is_stale: bool,
         earlier: Option<&SentMessage>,
-    ) -> Result<(), Box<Finding>> {
+    ) -> CheckResult {
         self.count_full_batch(event);
         self.model.hear(event);
         self.liveness.hear(&self.model, event);

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::watch::test_fixtures::{append, message_event, view_of};
+use crate::watch::watcher::CheckResult;
 use raft_interface::{AppendEntriesReply, EntryId, RequestVoteArgs, RequestVoteReply};
 
 /// One action of server S0 in a test script. The first field, if any, is its time in milliseconds.
@@ -44,7 +45,7 @@ fn state(watcher: &mut ElectionTimeout) -> &mut ServerState {
     watcher.servers.or_default(ServerId(0))
 }
 
-fn judged(steps: &[Event]) -> Result<(), Box<Finding>> {
+fn judged(steps: &[Event]) -> CheckResult {
     let (mut watcher, model) = (ElectionTimeout::default(), ClusterModel::new(3));
     for (call, step) in (1..).zip(steps) {
         let at = |millis, event| MessageEvent { at: Duration::from_millis(millis), call, ..event };

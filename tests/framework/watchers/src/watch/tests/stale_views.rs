@@ -1,6 +1,7 @@
 //! Tests how the watchers handle events that a server emits in the middle of a critical section.
 
 use super::*;
+use crate::watch::watcher::CheckResult;
 
 /// Runs `body` during a critical section on `node`.
 fn in_section<T>(node: Node, body: impl FnOnce() -> T) -> T {
@@ -17,7 +18,7 @@ fn nodes() -> [Node; 2] {
 }
 
 /// Lets S1 acknowledge an entry before its critical section ends.
-fn acknowledge_early(play: &mut Play, has_disk: bool) -> Result<(), Box<Finding>> {
+fn acknowledge_early(play: &mut Play, has_disk: bool) -> CheckResult {
     play.elect(vote(1))?;
     play.show(leader(&[1]))?;
     play.travel(7, S0, S1, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[1])))?;
@@ -52,13 +53,13 @@ fn a_reply_is_compared_with_the_disk_as_it_is_when_the_reply_leaves() {
 
 /// Lets S1 ask S2 for its vote in term 1 during the critical section that begins the candidacy, before any sync. (The
 /// scripted servers have no real disks, and under this seed only the disk of S0 is probed.)
-fn request_vote_early(play: &mut Play) -> Result<(), Box<Finding>> {
+fn request_vote_early(play: &mut Play) -> CheckResult {
     play.watchers.model.is_volatile = false;
     play.pass(300);
     in_section(nodes()[1], || play.travel(1, S1, S2, RaftMessage::RequestVote(&request_vote(1, S1, id(0, 0)))))
 }
 
-fn save(play: &mut Play, server: ServerId) -> Result<(), Box<Finding>> {
+fn save(play: &mut Play, server: ServerId) -> CheckResult {
     play.watchers.written(server, false);
     play.watchers.judge_sync(labsim::elapsed(), server)
 }

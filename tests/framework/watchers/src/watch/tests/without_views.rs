@@ -1,9 +1,10 @@
 //! Tests the message-based checks for servers that publish no views. `cargo lab bugs --no-view` tests the disk probes.
 
 use super::*;
+use crate::watch::watcher::CheckResult;
 
 /// Runs `steps` after S0 has won term 1, and has sent its first entry to S1. Returns the code that ends the run.
-fn end_of(steps: impl FnOnce(&mut Play) -> Result<(), Box<Finding>> + Send + 'static) -> Option<Code> {
+fn end_of(steps: impl FnOnce(&mut Play) -> CheckResult + Send + 'static) -> Option<Code> {
     let (_, end) = play(|play| {
         play.watchers = Watchers::new(3, None, Settings::default(), Arc::default()).without_disks();
         grant(play, S0, 1, id(0, 0)).unwrap();
@@ -13,14 +14,14 @@ fn end_of(steps: impl FnOnce(&mut Play) -> Result<(), Box<Finding>> + Send + 'st
     end
 }
 
-fn grant(play: &mut Play, candidate: ServerId, term: u64, last: EntryId) -> Result<(), Box<Finding>> {
+fn grant(play: &mut Play, candidate: ServerId, term: u64, last: EntryId) -> CheckResult {
     play.pass(1);
     play.calls += 1;
     play.travel(play.calls, candidate, S1, RaftMessage::RequestVote(&request_vote(term, candidate, last)))?;
     play.travel(play.calls, S1, candidate, RaftMessage::Vote(&vote(term)))
 }
 
-fn accept(play: &mut Play, follower: ServerId, term: u64, prev: EntryId, entries: &[u64]) -> Result<(), Box<Finding>> {
+fn accept(play: &mut Play, follower: ServerId, term: u64, prev: EntryId, entries: &[u64]) -> CheckResult {
     play.calls += 1;
     play.travel(play.calls, S0, follower, RaftMessage::AppendEntries(&append(term, S0, prev, entries)))?;
     play.travel(play.calls, follower, S0, RaftMessage::Appended(&yes(term)))

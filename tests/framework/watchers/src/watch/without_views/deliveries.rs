@@ -6,7 +6,7 @@ use std::time::Duration;
 use raft_interface::{EntryId, Index, ServerId, Term};
 
 use crate::watch::server_map::ServerMap;
-use crate::watch::watcher::Watcher;
+use crate::watch::watcher::{CheckResult, Watcher};
 use crate::watch::{AboutEntry, ClusterModel, MessageEvent, RaftMessage, RequestSummary};
 use testbed::check::{Code, Finding};
 
@@ -26,7 +26,7 @@ pub(in crate::watch) struct Deliveries {
 }
 
 impl Watcher for Deliveries {
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         match event.payload {
             RaftMessage::AppendEntries(args) if event.leaves => {
                 self.leaders.insert(event.from);
@@ -53,13 +53,7 @@ impl Watcher for Deliveries {
         self.has_other_transfers |= self.leaders.contains(&server);
     }
 
-    fn applies(
-        &mut self,
-        model: &ClusterModel,
-        server: ServerId,
-        id: EntryId,
-        at: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn applies(&mut self, model: &ClusterModel, server: ServerId, id: EntryId, at: Duration) -> CheckResult {
         self.check_commit(model, server, id.index, at)
     }
 }
@@ -82,13 +76,7 @@ impl Deliveries {
         }
     }
 
-    fn check_commit(
-        &self,
-        model: &ClusterModel,
-        server: ServerId,
-        index: Index,
-        at: Duration,
-    ) -> Result<(), Box<Finding>> {
+    fn check_commit(&self, model: &ClusterModel, server: ServerId, index: Index, at: Duration) -> CheckResult {
         // Without views, it is unknown which configuration a leader uses.
         if index <= self.committable || self.leaders.is_empty() || self.has_other_transfers || model.has_changes() {
             return Ok(());
@@ -96,7 +84,7 @@ impl Deliveries {
         Err(Box::new(Finding::of(Code::CommitUnjustified, server, at).index(index).evidence([at])))
     }
 
-    fn check_prev(&self, model: &ClusterModel, reply: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn check_prev(&self, model: &ClusterModel, reply: &MessageEvent<'_>) -> CheckResult {
         let Some(RequestSummary::Append { term, prev, .. }) = model.asked(reply.call) else { return Ok(()) };
         let in_snapshot = self.snapshots.get(reply.from).copied().unwrap_or(0);
         if self.has_other_transfers || prev.index <= in_snapshot.max(self.highest(model, reply.from, prev.term)) {

@@ -12,7 +12,7 @@ use raft_interface::{Bytes, EntryId, ServerId, Settings, Term};
 use super::vote_probe::{Obligations, probe};
 use crate::student::{VoteRequester, student};
 use crate::watch::server_map::ServerMap;
-use crate::watch::watcher::Watcher;
+use crate::watch::watcher::{CheckResult, Watcher};
 use crate::watch::{AboutEntry, ClusterModel, MessageEvent, RaftMessage, RequestSummary, of_term};
 use testbed::check::{Code, Finding};
 
@@ -63,7 +63,7 @@ impl Occasion {
 }
 
 impl Watcher for Promises {
-    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Box<Finding>> {
+    fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> CheckResult {
         if !event.leaves {
             self.note_arrival(model, event);
             return Ok(());
@@ -115,7 +115,7 @@ impl Watcher for Promises {
         self.sample(model, event.from, occasion)
     }
 
-    fn synced(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) -> Result<(), Box<Finding>> {
+    fn synced(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) -> CheckResult {
         self.syncs.insert(server, moment);
         let Obligations { entry, snapshot, .. } = *self.obligations.or_default(server);
         let occasion = if snapshot > entry { Occasion::SyncAfterSnapshot } else { Occasion::Sync };
@@ -156,7 +156,7 @@ impl Promises {
         }
     }
 
-    fn sample(&mut self, model: &ClusterModel, server: ServerId, occasion: Occasion) -> Result<(), Box<Finding>> {
+    fn sample(&mut self, model: &ClusterModel, server: ServerId, occasion: Occasion) -> CheckResult {
         if model.is_volatile || model.has_changes() || !labsim::is_simulated() {
             return Ok(());
         }

@@ -15,6 +15,7 @@ use raft_interface::{ApplyMsg, EntryId, RequestVoteArgs, ServerId, Settings, Ter
 
 use crate::student::{Start, VoteRequester, student};
 use crate::watch::recovery_check::{RESTORE_TIME, trial_config};
+use crate::watch::watcher::CheckResult;
 use crate::watch::{AboutEntry, ClusterModel};
 use testbed::check::{Code, Finding};
 
@@ -39,7 +40,7 @@ pub(super) fn probe(
     settings: Settings,
     requester: Arc<dyn VoteRequester>,
     obligations: Obligations,
-) -> Option<Result<(), Box<Finding>>> {
+) -> Option<CheckResult> {
     let image = disk::image_of(model.group.node(server));
     let count = model.count();
     let members = model.members.first_count();
@@ -98,7 +99,7 @@ impl Restarted {
     }
 
     /// Requests each forbidden vote, and fails if one is granted. `now` is the time in the original run.
-    fn check(&self, obligations: Obligations, now: Duration) -> Result<(), Box<Finding>> {
+    fn check(&self, obligations: Obligations, now: Duration) -> CheckResult {
         let finding = |code, since| Finding::of(code, self.me, now).since(since).evidence([since, now]);
         let mut rivals = (0..self.members.len() as u32).map(ServerId).filter(|rival| *rival != self.me);
         let mut term = self.term;
@@ -128,7 +129,7 @@ impl Restarted {
         self.expect_rejection(&RequestVoteArgs { term: term.max(id.term) + 1, candidate, last }, finding)
     }
 
-    fn expect_rejection(&self, args: &RequestVoteArgs, otherwise: Finding) -> Result<(), Box<Finding>> {
+    fn expect_rejection(&self, args: &RequestVoteArgs, otherwise: Finding) -> CheckResult {
         let end = self.network.end(self.members[args.candidate.0 as usize], self.node);
         if self.requester.is_granted(&end, args) { Err(Box::new(otherwise)) } else { Ok(()) }
     }
